@@ -57,8 +57,7 @@ static void member(struct json_writer *w, const char *key, struct str text)
 {
     if (text.size == 0)
         return;
-    jw_key(w, key);
-    jw_str(w, str_is_utf8(text) ? str_cut(text, TEXT_MAX) : STR("(not UTF-8)"));
+    jw_put_str(w, key, str_is_utf8(text) ? str_cut(text, TEXT_MAX) : STR("(not UTF-8)"));
 }
 
 static void write_caller(struct json_writer *w, const struct access_context *access)
@@ -80,8 +79,7 @@ static status write_subject_matter(struct json_writer *w, struct access_context 
     member(w, "operation", str_from(access->rule->name));
     member(w, "effect", access->effect);
     member(w, "owner", access->owner);
-    jw_key(w, "objects");
-    jw_array(w);
+    jw_put_array(w, "objects");
     if (access->objects.size > 0 && access->objects.size <= size_max)
         jw_raw(w, buf_view(&access->objects));
     jw_end(w);
@@ -92,8 +90,7 @@ static status write_subject_matter(struct json_writer *w, struct access_context 
     json_write(&changes, access->changes);
     if (changes.failed == STATUS_TOO_LARGE)
         return OK;
-    jw_key(w, "changes");
-    jw_raw(w, buf_view(&changes));
+    jw_put_raw(w, "changes", buf_view(&changes));
     return buf_finish(&changes, "an audit record", access->catalog.diag);
 }
 
@@ -146,8 +143,7 @@ status audit_record(struct access_context *access, const struct audit_options *o
     jw_object(&w);
     jw_key(&w, "sequence");
     jw_u64(&w, ++head.last);
-    jw_key(&w, "index");
-    jw_u64(&w, index);
+    jw_put_u64(&w, "index", index);
     member(&w, "time", str_from(time));
     write_caller(&w, access);
     TRY(write_subject_matter(&w, access, refusal.size > 0 ? REFUSED_PART_MAX : SIZE_MAX));

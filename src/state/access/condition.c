@@ -133,8 +133,7 @@ void condition_write_time(struct json_writer *w, const char *key, uint64_t ms)
     char *end = strchr(text, ms % 1000 == 0 ? '.' : '+');
     ASSERT(end != NULL);
     memcpy(end, "Z", 2);
-    jw_key(w, key);
-    jw_cstr(w, text);
+    jw_put_cstr(w, key, text);
 }
 
 void condition_write(struct json_writer *w, const struct condition *condition)
@@ -142,15 +141,10 @@ void condition_write(struct json_writer *w, const struct condition *condition)
     jw_object(w);
     condition_write_time(w, "from", condition->from_ms);
     condition_write_time(w, "until", condition->until_ms);
-    if (condition->network.size > 0) {
-        jw_key(w, "network");
-        jw_str(w, condition->network);
-    }
+    jw_put_nonempty(w, "network", condition->network);
     if (condition->property.size > 0) {
-        jw_key(w, "property");
-        jw_str(w, condition->property);
-        jw_key(w, "value");
-        jw_str(w, condition->value);
+        jw_put_str(w, "property", condition->property);
+        jw_put_str(w, "value", condition->value);
     }
     jw_end(w);
 }

@@ -257,8 +257,7 @@ void access__keys_write(struct json_writer *w, const struct access_object *keys)
 {
     enum form form = form_of(keys);
     jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, types[form]);
+    jw_put_cstr(w, "type", types[form]);
     jw_key(w, form == FORM_PREFIX ? "prefix" : "name");
     jw_str(w, name_of(w->buf->arena, keys));
     jw_end(w);

@@ -141,18 +141,14 @@ void access__object_write(struct json_writer *w, const struct access_object *obj
         return;
     }
     jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, access_kind_name(object->kind));
-    if (object->warehouse != NULL) {
-        jw_key(w, "warehouse");
-        jw_str(w, object->warehouse->name);
-    }
+    jw_put_cstr(w, "type", access_kind_name(object->kind));
+    if (object->warehouse != NULL)
+        jw_put_str(w, "warehouse", object->warehouse->name);
     if (object->kind == ACCESS_NAMESPACE) {
         jw_key(w, "namespace");
         catalog_levels_write(w, object->ident.levels, object->ident.level_count);
     } else if (object->kind == ACCESS_TENANT) {
-        jw_key(w, "name");
-        jw_str(w, object->ident.name);
+        jw_put_str(w, "name", object->ident.name);
     } else if (object->kind > ACCESS_NAMESPACE) {
         catalog_ident_write(w, &object->ident, "name");
     }
@@ -188,16 +184,13 @@ void access__statement_write(struct json_writer *w, struct str subject,
                              const struct access_object *object, const struct statement *statement)
 {
     jw_object(w);
-    jw_key(w, "effect");
-    jw_cstr(w, statement->forbids ? "forbid" : "grant");
-    jw_key(w, "subject");
-    jw_str(w, subject);
+    jw_put_cstr(w, "effect", statement->forbids ? "forbid" : "grant");
+    jw_put_str(w, "subject", subject);
     jw_key(w, "privileges");
     privileges_write(w, statement->privileges);
     jw_key(w, "on");
     access__object_write(w, object);
-    jw_key(w, "grant-option");
-    jw_bool(w, statement->has_option);
+    jw_put_bool(w, "grant-option", statement->has_option);
     if (!condition_is_empty(&statement->condition)) {
         jw_key(w, "condition");
         condition_write(w, &statement->condition);

@@ -27,18 +27,15 @@ status access_owner_of_caller(struct access_context *access, bool is_lasting,
     buf_init(&facts, access->catalog.arena, JOBS_INPUT_MAX);
     json_writer_init(&w, &facts);
     jw_object(&w);
-    jw_key(&w, "groups");
-    jw_array(&w);
+    jw_put_array(&w, "groups");
     for (size_t i = 0; i < caller->group_count; i++)
         if (str_is_utf8(caller->groups[i])) /* no other can have a grant or a forbid */
             jw_str(&w, caller->groups[i]);
     jw_end(&w);
-    jw_key(&w, "address");
-    jw_str(&w, caller->address);
-    jw_key(&w, "until-ms");
-    jw_u64(&w, is_lasting || caller->unknown_groups.size > 0 ? 0 : access->expires_ms);
-    jw_key(&w, "named");
-    jw_bool(&w, caller->is_named_user);
+    jw_put_str(&w, "address", caller->address);
+    jw_put_u64(&w, "until-ms",
+               is_lasting || caller->unknown_groups.size > 0 ? 0 : access->expires_ms);
+    jw_put_bool(&w, "named", caller->is_named_user);
     jw_end(&w);
     TRY(buf_finish(&facts, "the groups of the owner", access->catalog.diag));
     *out = (struct jobs_owner){access->user, buf_view(&facts)};

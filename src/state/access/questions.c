@@ -21,17 +21,14 @@ void access_whoami(const struct access_context *access, struct buf *answer)
         jw_str(&w, access->user);
     else
         jw_null(&w);
-    jw_key(&w, "proof");
-    jw_cstr(&w, access_proof_name(access->is_enforced ? access->caller->proof : PROOF_NONE));
-    jw_key(&w, "subjects");
-    jw_array(&w);
+    jw_put_cstr(&w, "proof",
+                access_proof_name(access->is_enforced ? access->caller->proof : PROOF_NONE));
+    jw_put_array(&w, "subjects");
     for (size_t i = 0; i < access->subject_count; i++)
         jw_str(&w, access->subjects[i].name);
     jw_end(&w);
-    if (access->is_enforced && access->caller->unknown_groups.size > 0) {
-        jw_key(&w, "unknown-groups");
-        jw_str(&w, access->caller->unknown_groups);
-    }
+    if (access->is_enforced && access->caller->unknown_groups.size > 0)
+        jw_put_str(&w, "unknown-groups", access->caller->unknown_groups);
     condition_write_time(&w, "expires", access->expires_ms);
     jw_end(&w);
 }
@@ -120,14 +117,12 @@ status access_list(struct access_context *access, const struct json *body, struc
     json_writer_init(&listing.grants, answer);
     jw_array(&listing.managed);
     jw_object(&listing.grants);
-    jw_key(&listing.grants, "grants");
-    jw_array(&listing.grants);
+    jw_put_array(&listing.grants, "grants");
     TRY(list_rows(access, &object, subject, &listing));
     jw_end(&listing.managed);
     jw_end(&listing.grants);
     TRY(buf_finish(&managed, "the managed namespaces", access->catalog.diag));
-    jw_key(&listing.grants, "managed");
-    jw_raw(&listing.grants, buf_view(&managed));
+    jw_put_raw(&listing.grants, "managed", buf_view(&managed));
     jw_end(&listing.grants);
     return OK;
 }
@@ -153,8 +148,7 @@ static status read_question(struct access_context *access, const struct json *bo
     buf_init(&out->reason, access->catalog.arena, SIZE_MAX);
     json_writer_init(&out->w, answer);
     jw_object(&out->w);
-    jw_key(&out->w, "grants");
-    jw_array(&out->w);
+    jw_put_array(&out->w, "grants");
     return OK;
 }
 
@@ -235,10 +229,8 @@ status access_explain(struct access_context *access, const struct json *body, st
             buf_printf(&question.reason, " (%.*s)", STR_ARG(asked.caller->unknown_groups));
     }
     jw_end(&question.w);
-    jw_key(&question.w, "allowed");
-    jw_bool(&question.w, is_allowed);
-    jw_key(&question.w, "reason");
-    jw_str(&question.w, buf_view(&question.reason));
+    jw_put_bool(&question.w, "allowed", is_allowed);
+    jw_put_str(&question.w, "reason", buf_view(&question.reason));
     jw_end(&question.w);
     return OK;
 }

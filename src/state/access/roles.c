@@ -213,10 +213,8 @@ static status write_role(struct access_context *access, void *user, struct str n
     if (!is_shown)
         return OK;
     jw_object(&listing->w);
-    jw_key(&listing->w, "name");
-    jw_str(&listing->w, name);
-    jw_key(&listing->w, "members");
-    jw_array(&listing->w);
+    jw_put_str(&listing->w, "name", name);
+    jw_put_array(&listing->w, "members");
     for (; listing->next < count && str_eq(pairs[listing->next].role, name); listing->next++)
         jw_str(&listing->w, pairs[listing->next].member);
     jw_end(&listing->w);
@@ -241,8 +239,7 @@ status access_role_list(struct access_context *access, struct buf *answer)
               sizeof(struct membership), by_role);
     json_writer_init(&listing.w, answer);
     jw_object(&listing.w);
-    jw_key(&listing.w, "roles");
-    jw_array(&listing.w);
+    jw_put_array(&listing.w, "roles");
     TRY(access__each(access, &roles, write_role, &listing));
     jw_end(&listing.w);
     jw_end(&listing.w);

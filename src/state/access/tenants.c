@@ -205,10 +205,8 @@ static status write_tenant(struct access_context *access, void *w, struct str na
     if (!sees)
         return OK;
     jw_object(w);
-    jw_key(w, "name");
-    jw_str(w, name);
-    jw_key(w, "warehouses");
-    jw_array(w);
+    jw_put_str(w, "name", name);
+    jw_put_array(w, "warehouses");
     TRY(list_warehouses(access, &tenant, w, &count));
     jw_end(w);
     jw_end(w);
@@ -221,8 +219,7 @@ status access_tenant_list(struct access_context *access, struct buf *answer)
     struct json_writer w;
     json_writer_init(&w, answer);
     jw_object(&w);
-    jw_key(&w, "tenants");
-    jw_array(&w);
+    jw_put_array(&w, "tenants");
     TRY(access__each(access, &prefix, write_tenant, &w));
     jw_end(&w);
     jw_end(&w);

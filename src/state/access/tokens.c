@@ -98,12 +98,10 @@ static void token_write(struct json_writer *w, const struct token *token)
     jw_object(w);
     jw_key(w, "id");
     jw_str(w, arena_printf(w->buf->arena, "%016" PRIx64, key_read_u64(token->hash, 0)));
-    jw_key(w, "user");
-    jw_str(w, token->user);
+    jw_put_str(w, "user", token->user);
     condition_write_time(w, "created", token->created_ms);
     condition_write_time(w, "expires", token->expires_ms);
-    jw_key(w, "description");
-    jw_str(w, token->description);
+    jw_put_str(w, "description", token->description);
 }
 
 /* Each new token removes old ones among its neighbours, so their number is bounded without a
@@ -166,8 +164,7 @@ static status create(struct access_context *access, struct str name, const struc
     TRY(token_put(access, &token));
     json_writer_init(&w, answer);
     token_write(&w, &token);
-    jw_key(&w, "token");
-    jw_str(&w, made->text);
+    jw_put_str(&w, "token", made->text);
     jw_end(&w);
     access->detail = arena_printf(access->catalog.arena, "%.*s: token %016" PRIx64 " of %.*s",
                                   STR_ARG(access->detail), id, STR_ARG(token.user));
@@ -214,8 +211,7 @@ status access_token_list(struct access_context *access, struct buf *answer)
     struct json_writer w;
     json_writer_init(&w, answer);
     jw_object(&w);
-    jw_key(&w, "tokens");
-    jw_array(&w);
+    jw_put_array(&w, "tokens");
     TRY(access__each(access, &prefix, list_one, &w));
     jw_end(&w);
     jw_end(&w);

@@ -65,8 +65,7 @@ static void write_owners(struct json_writer *w, const char *name, const struct j
     struct json_iter iter = json_iter(json_get(row, name));
     const struct json *item;
     uint64_t other = 0;
-    jw_key(w, name);
-    jw_array(w);
+    jw_put_array(w, name);
     while (json_next(&iter, NULL, &item)) {
         if (!json_as_u64(item, &other) || other == id)
             continue;
@@ -125,22 +124,13 @@ static status claim_read(struct catalog_context *context, uint32_t warehouse,
 
 static void write_mark(struct json_writer *w, const struct claims_mark *mark)
 {
-    jw_key(w, "left");
-    jw_object(w);
-    if (mark->user.size > 0) {
-        jw_key(w, "user");
-        jw_str(w, mark->user);
-    }
-    jw_key(w, "goes");
-    jw_bool(w, mark->goes);
-    if (mark->until_ms != 0) {
-        jw_key(w, "until");
-        jw_u64(w, mark->until_ms);
-    }
-    if (!mark->has_files) {
-        jw_key(w, "empty");
-        jw_bool(w, true);
-    }
+    jw_put_object(w, "left");
+    jw_put_nonempty(w, "user", mark->user);
+    jw_put_bool(w, "goes", mark->goes);
+    if (mark->until_ms != 0)
+        jw_put_u64(w, "until", mark->until_ms);
+    if (!mark->has_files)
+        jw_put_bool(w, "empty", true);
     jw_end(w);
 }
 
@@ -170,10 +160,8 @@ static status claim_write(struct catalog_context *context, const struct claim *c
     bool is_left = mark.has_files || mark.until_ms != 0;
     if (is_left)
         write_mark(&w, &mark);
-    if (claim->path.size > KEY_NAME_MAX) {
-        jw_key(&w, "path");
-        jw_str(&w, claim->path);
-    }
+    if (claim->path.size > KEY_NAME_MAX)
+        jw_put_str(&w, "path", claim->path);
     jw_end(&w);
     ASSERT(count > 0 || !with);
     return count > 0 || is_left ? rows__put(context, &claim->key, &text)
@@ -196,12 +184,9 @@ static status put_own(struct catalog_context *context, uint32_t warehouse,
     struct json_writer w;
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "path");
-    jw_str(&w, path);
-    if (owner.is_shared_folder) {
-        jw_key(&w, "guest");
-        jw_bool(&w, true);
-    }
+    jw_put_str(&w, "path", path);
+    if (owner.is_shared_folder)
+        jw_put_bool(&w, "guest", true);
     jw_end(&w);
     return rows__put(context, &key, &text);
 }

@@ -55,19 +55,13 @@ status operation__config(struct catalog_context *context, const struct catalog_r
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "defaults"); /* a value that the client has set overrides these */
-    jw_object(&w);
-    if (warehouse.plans_scans) {
-        jw_key(&w, "scan-planning-mode");
-        jw_cstr(&w, "server");
-    }
+    jw_put_object(&w, "defaults"); /* a value that the client has set overrides these */
+    if (warehouse.plans_scans)
+        jw_put_cstr(&w, "scan-planning-mode", "server");
     jw_end(&w);
-    jw_key(&w, "overrides");
-    jw_object(&w);
-    if (named) {
-        jw_key(&w, "prefix");
-        jw_str(&w, warehouse.name);
-    }
+    jw_put_object(&w, "overrides");
+    if (named)
+        jw_put_str(&w, "prefix", warehouse.name);
     jw_end(&w);
     jw_key(&w, "endpoints");
     endpoints_write(&w, &scratch);
@@ -76,8 +70,7 @@ status operation__config(struct catalog_context *context, const struct catalog_r
         buf_clear(&scratch);
         duration_write(&scratch, context->options->idempotency_lifetime_ms);
         TRY(buf_finish(&scratch, "the configuration", context->diag));
-        jw_key(&w, "idempotency-key-lifetime");
-        jw_str(&w, buf_view(&scratch));
+        jw_put_str(&w, "idempotency-key-lifetime", buf_view(&scratch));
     }
     jw_end(&w);
     return operation__json(context, &buf, out);

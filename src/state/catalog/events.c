@@ -134,16 +134,14 @@ struct record {
 static void begin(struct record *record, const char *type)
 {
     jw_object(&record->w);
-    jw_key(&record->w, "operation-type");
-    jw_cstr(&record->w, type);
+    jw_put_cstr(&record->w, "operation-type", type);
 }
 
 static void text_member(struct record *record, const char *key, struct str text)
 {
     if (text.size == 0)
         return;
-    jw_key(&record->w, key);
-    jw_str(&record->w, text);
+    jw_put_str(&record->w, key, text);
 }
 
 static void levels_member(struct record *record, const char *key, const struct catalog_ident *ident)
@@ -154,8 +152,7 @@ static void levels_member(struct record *record, const char *key, const struct c
 
 static void ident_member(struct record *record, const char *key, const struct catalog_ident *ident)
 {
-    jw_key(&record->w, key);
-    jw_object(&record->w);
+    jw_put_object(&record->w, key);
     catalog_ident_write(&record->w, ident, "name");
     jw_end(&record->w);
 }
@@ -166,13 +163,11 @@ static void updates_member(struct record *record, const struct json *updates)
     struct buf text = rows__buf(record->context);
     json_write(&text, updates);
     if (text.failed != STATUS_OK || text.size > record->updates_left) {
-        jw_key(&record->w, "updates-omitted");
-        jw_bool(&record->w, true);
+        jw_put_bool(&record->w, "updates-omitted", true);
         return;
     }
     record->updates_left -= text.size;
-    jw_key(&record->w, "updates");
-    jw_raw(&record->w, buf_view(&text));
+    jw_put_raw(&record->w, "updates", buf_view(&text));
 }
 
 static status header_of(struct catalog_context *context, uint32_t warehouse,
@@ -258,10 +253,8 @@ static status write_made(struct record *record, const char *type)
     (void)json_as_str(json_get(record->request->body, "name"), &ident.name);
     begin(record, type);
     TRY(object_members(record, &ident, kind_of_operation(type)));
-    if (json_as_bool(json_get(record->request->body, "overwrite"), &overwrite) && overwrite) {
-        jw_key(&record->w, "overwrite");
-        jw_bool(&record->w, true);
-    }
+    if (json_as_bool(json_get(record->request->body, "overwrite"), &overwrite) && overwrite)
+        jw_put_bool(&record->w, "overwrite", true);
     jw_end(&record->w);
     return OK;
 }
@@ -298,14 +291,10 @@ static status write_drop(struct record *record, const char *type)
     begin(record, type);
     ident_member(record, "identifier", &record->request->ident);
     text_member(record, catalog_kind_of(kind)->uuid_name, uuid);
-    if (kind == CATALOG_OBJECT_TABLE) {
-        jw_key(&record->w, "purge");
-        jw_bool(&record->w, record->request->purge);
-    }
-    if (unregisters) {
-        jw_key(&record->w, "unregistered");
-        jw_bool(&record->w, true);
-    }
+    if (kind == CATALOG_OBJECT_TABLE)
+        jw_put_bool(&record->w, "purge", record->request->purge);
+    if (unregisters)
+        jw_put_bool(&record->w, "unregistered", true);
     jw_end(&record->w);
     return OK;
 }
@@ -413,13 +402,11 @@ static void transaction_updates(struct record *record, const struct change *chan
     }
     jw_end(&all);
     if (text.failed != STATUS_OK || text.size > record->updates_left) {
-        jw_key(&record->w, "updates-omitted");
-        jw_bool(&record->w, true);
+        jw_put_bool(&record->w, "updates-omitted", true);
         return;
     }
     record->updates_left -= text.size;
-    jw_key(&record->w, "updates");
-    jw_raw(&record->w, buf_view(&text));
+    jw_put_raw(&record->w, "updates", buf_view(&text));
 }
 
 static status write_changed(struct record *record, const struct change *change)
@@ -505,10 +492,8 @@ static void row_begin(struct record *record, struct buf *row)
 {
     json_writer_init(&record->w, row);
     jw_object(&record->w);
-    jw_key(&record->w, "stamp");
-    jw_u64(&record->w, record->context->stamp.value);
-    jw_key(&record->w, "operations");
-    jw_array(&record->w);
+    jw_put_u64(&record->w, "stamp", record->context->stamp.value);
+    jw_put_array(&record->w, "operations");
 }
 
 static status row_end(struct record *record, const struct buf *row)

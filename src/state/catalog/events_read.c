@@ -265,12 +265,9 @@ static void write_event(struct page *page, const struct json *operation, size_t 
     jw_key(&page->w, "request-id");
     snprintf(text, sizeof(text), "%" PRIu64, page->position);
     jw_cstr(&page->w, text);
-    jw_key(&page->w, "request-event-count");
-    jw_u64(&page->w, count);
-    jw_key(&page->w, "timestamp-ms");
-    jw_u64(&page->w, hlc_ms((hlc_stamp){page->stamp}));
-    jw_key(&page->w, "operation");
-    jw_value(&page->w, operation);
+    jw_put_u64(&page->w, "request-event-count", count);
+    jw_put_u64(&page->w, "timestamp-ms", hlc_ms((hlc_stamp){page->stamp}));
+    jw_put_value(&page->w, "operation", operation);
     jw_end(&page->w);
 }
 
@@ -332,12 +329,9 @@ static void write_end(struct page *page, uint32_t warehouse, const struct events
     snprintf(token, sizeof(token), "e1-%" PRIu32 "-%" PRIu64 "-%" PRIu64, warehouse, page->position,
              page->stamp);
     jw_end(&page->w);
-    jw_key(&page->w, "continuation-token");
-    jw_cstr(&page->w, token);
-    jw_key(&page->w, "highest-processed-timestamp-ms");
-    jw_u64(&page->w, hlc_ms((hlc_stamp){page->stamp}));
-    jw_key(&page->w, "has-more");
-    jw_bool(&page->w, page->position < range->last);
+    jw_put_cstr(&page->w, "continuation-token", token);
+    jw_put_u64(&page->w, "highest-processed-timestamp-ms", hlc_ms((hlc_stamp){page->stamp}));
+    jw_put_bool(&page->w, "has-more", page->position < range->last);
     jw_end(&page->w);
 }
 
@@ -372,8 +366,7 @@ OPERATION(operation__events)
     page.position = query.has_token ? query.position : range.first - 1;
     json_writer_init(&page.w, &buf);
     jw_object(&page.w);
-    jw_key(&page.w, "events");
-    jw_array(&page.w);
+    jw_put_array(&page.w, "events");
     TRY(take_rows(&page, warehouse->id, &range));
     write_end(&page, warehouse->id, &range);
     out->has_no_news = page.events == 0 && page.position >= range.last;

@@ -59,8 +59,7 @@ static struct str fingerprint_text(const struct catalog_request *request,
 
 static void await_write(struct json_writer *w, const struct catalog_response *response)
 {
-    jw_key(w, "await");
-    jw_array(w);
+    jw_put_array(w, "await");
     for (size_t i = 0; i < response->await_count; i++) {
         jw_array(w);
         jw_u64(w, response->await[i].object_id);
@@ -79,24 +78,15 @@ static void response_write(struct json_writer *w, const struct catalog_response 
                                          [CATALOG_BODY_VIEW] = "view"};
     ASSERT(response->http >= 200 && response->http < 300);
     ASSERT(response->body != CATALOG_BODY_JSON || response->json.size > 0); /* else no valid row */
-    jw_key(w, "http");
-    jw_u64(w, (uint64_t)response->http);
-    jw_key(w, "body");
-    jw_cstr(w, bodies[response->body]);
+    jw_put_u64(w, "http", (uint64_t)response->http);
+    jw_put_cstr(w, "body", bodies[response->body]);
     if (response->body == CATALOG_BODY_JSON) {
-        jw_key(w, "json");
-        jw_raw(w, response->json);
-        if (response->table_location.size > 0) {
-            jw_key(w, "table-location");
-            jw_str(w, response->table_location);
-        }
+        jw_put_raw(w, "json", response->json);
+        jw_put_nonempty(w, "table-location", response->table_location);
     } else if (response->body != CATALOG_BODY_NONE) {
-        jw_key(w, "id");
-        jw_u64(w, response->object_id);
-        jw_key(w, "with-config");
-        jw_bool(w, response->with_config);
-        jw_key(w, "location");
-        jw_str(w, response->metadata_location);
+        jw_put_u64(w, "id", response->object_id);
+        jw_put_bool(w, "with-config", response->with_config);
+        jw_put_str(w, "location", response->metadata_location);
     }
     if (response->await_count > 0)
         await_write(w, response);
@@ -149,21 +139,14 @@ static status record_put(struct catalog_context *context, const struct catalog_w
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "fingerprint");
-    jw_str(&w, fingerprint_text(request, fingerprint));
-    if (request->user.size > 0) {
-        jw_key(&w, "user");
-        jw_str(&w, request->user);
-    }
-    jw_key(&w, "expires");
-    jw_u64(&w, expires_ms);
+    jw_put_str(&w, "fingerprint", fingerprint_text(request, fingerprint));
+    jw_put_nonempty(&w, "user", request->user);
+    jw_put_u64(&w, "expires", expires_ms);
     if (outcome->response != NULL) {
         response_write(&w, outcome->response);
     } else {
-        jw_key(&w, "code");
-        jw_i64(&w, outcome->code);
-        jw_key(&w, "message");
-        jw_str(&w, outcome->message);
+        jw_put_i64(&w, "code", outcome->code);
+        jw_put_str(&w, "message", outcome->message);
     }
     jw_end(&w);
     struct key record = record_key(warehouse->id, &request->idempotency_key);
@@ -237,8 +220,7 @@ static status gone_replay(struct catalog_context *context, const struct json *re
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "metadata-location");
-    jw_str(&w, location);
+    jw_put_str(&w, "metadata-location", location);
     jw_end(&w);
     TRY(buf_finish(&buf, "an answer", context->diag));
     out->body = CATALOG_BODY_JSON;

@@ -17,8 +17,7 @@ void catalog_ident_write(struct json_writer *w, const struct catalog_ident *iden
 {
     jw_key(w, "namespace");
     catalog_levels_write(w, ident->levels, ident->level_count);
-    jw_key(w, name_key);
-    jw_str(w, ident->name);
+    jw_put_str(w, name_key, ident->name);
 }
 
 status catalog_levels_read(const struct json *array, const char *what, struct arena *arena,

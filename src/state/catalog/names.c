@@ -225,10 +225,8 @@ status names__put(struct catalog_context *context, const struct key *key, struct
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "id");
-    jw_u64(&w, id);
-    jw_key(&w, "name");
-    jw_str(&w, name);
+    jw_put_u64(&w, "id", id);
+    jw_put_str(&w, "name", name);
     jw_end(&w);
     return rows__put(context, key, &buf);
 }

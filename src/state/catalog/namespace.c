@@ -19,10 +19,8 @@ static status id_row_put(struct catalog_context *context, uint32_t warehouse, ui
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "parent");
-    jw_u64(&w, parent);
-    jw_key(&w, "name");
-    jw_str(&w, name);
+    jw_put_u64(&w, "parent", parent);
+    jw_put_str(&w, "name", name);
     jw_end(&w);
     struct key key = key_object(warehouse, KEY_NAMESPACE_ID, id);
     return rows__put(context, &key, &buf);

@@ -121,8 +121,7 @@ static status write_folder(struct catalog_context *context,
         folder = arena_printf(context->arena, "%.*s/", STR_ARG(folder));
     if (folder.data == NULL)
         return FAIL(context->diag, NOMEM, "could not write properties: memory is exhausted");
-    jw_key(w, "location");
-    jw_str(w, folder);
+    jw_put_str(w, "location", folder);
     return OK;
 }
 
@@ -138,8 +137,7 @@ static status write_own_folder(struct catalog_context *context,
     TRY(claims__avoid_tables(context, warehouse, &own));
     if (str_eq(folder, own))
         return OK;
-    jw_key(w, "location");
-    jw_str(w, own);
+    jw_put_str(w, "location", own);
     return OK;
 }
 
@@ -178,12 +176,9 @@ status namespace__row_put(struct catalog_context *context, uint32_t warehouse, u
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "id");
-    jw_u64(&w, id);
-    jw_key(&w, "name");
-    jw_str(&w, name);
-    jw_key(&w, "properties");
-    jw_raw(&w, properties);
+    jw_put_u64(&w, "id", id);
+    jw_put_str(&w, "name", name);
+    jw_put_raw(&w, "properties", properties);
     jw_end(&w);
     struct key key = key_child(warehouse, KEY_NAMESPACE, parent, name);
     return rows__put(context, &key, &buf);
@@ -274,8 +269,7 @@ static status respond(struct catalog_context *context, const struct change *chan
     struct json_writer w;
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "updated");
-    jw_array(&w);
+    jw_put_array(&w, "updated");
     for (size_t i = 0; i < change->updates.count; i++)
         jw_str(&w, change->updates.items[i].key);
     jw_end(&w);

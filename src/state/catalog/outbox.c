@@ -49,14 +49,10 @@ status outbox__put(struct catalog_context *context, const struct catalog_warehou
     ASSERT(version->object_id != 0 && metadata_location.size > 0);
     json_writer_init(&writer, &row);
     jw_object(&writer);
-    jw_key(&writer, "metadata-location");
-    jw_str(&writer, metadata_location);
-    jw_key(&writer, "gzip");
-    jw_bool(&writer, gzip);
-    jw_key(&writer, "view");
-    jw_bool(&writer, version->kind == CATALOG_OBJECT_VIEW);
-    jw_key(&writer, "delete");
-    jw_array(&writer);
+    jw_put_str(&writer, "metadata-location", metadata_location);
+    jw_put_bool(&writer, "gzip", gzip);
+    jw_put_bool(&writer, "view", version->kind == CATALOG_OBJECT_VIEW);
+    jw_put_array(&writer, "delete");
     for (size_t i = 0; i < delete_count; i++)
         jw_str(&writer, delete_after[i]);
     jw_end(&writer);

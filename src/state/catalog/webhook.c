@@ -74,18 +74,6 @@ static status read_row(struct catalog_context *context, const struct catalog_war
     return OK;
 }
 
-static void text_member(struct json_writer *w, const char *key, struct str text)
-{
-    jw_key(w, key);
-    jw_str(w, text);
-}
-
-static void number_member(struct json_writer *w, const char *key, uint64_t number)
-{
-    jw_key(w, key);
-    jw_u64(w, number);
-}
-
 static status write_row(struct catalog_context *context, const struct catalog_webhook *hook)
 {
     struct key key = row_key(hook->warehouse, KEY_WEBHOOK, hook->name);
@@ -93,24 +81,19 @@ static status write_row(struct catalog_context *context, const struct catalog_we
     struct json_writer w;
     json_writer_init(&w, &row);
     jw_object(&w);
-    number_member(&w, "id", hook->id);
-    text_member(&w, "name", hook->name);
-    text_member(&w, "url", hook->url);
-    text_member(&w, "secret", hook->secret);
-    if (hook->sealed_url.size > 0)
-        text_member(&w, "sealed-url", hook->sealed_url);
+    jw_put_u64(&w, "id", hook->id);
+    jw_put_str(&w, "name", hook->name);
+    jw_put_str(&w, "url", hook->url);
+    jw_put_str(&w, "secret", hook->secret);
+    jw_put_nonempty(&w, "sealed-url", hook->sealed_url);
     if (hook->owner.size > 0) {
-        text_member(&w, "owner", hook->owner);
-        text_member(&w, "owner-facts", hook->owner_facts);
+        jw_put_str(&w, "owner", hook->owner);
+        jw_put_str(&w, "owner-facts", hook->owner_facts);
     }
-    if (hook->filter != NULL) {
-        jw_key(&w, "filter");
-        jw_value(&w, hook->filter);
-    }
-    jw_key(&w, "allow-private");
-    jw_bool(&w, hook->allow_private);
-    jw_key(&w, "paused");
-    jw_bool(&w, hook->is_paused);
+    if (hook->filter != NULL)
+        jw_put_value(&w, "filter", hook->filter);
+    jw_put_bool(&w, "allow-private", hook->allow_private);
+    jw_put_bool(&w, "paused", hook->is_paused);
     jw_end(&w);
     return rows__put(context, &key, &row);
 }
@@ -123,12 +106,12 @@ static status write_progress(struct catalog_context *context, const struct catal
     struct json_writer w;
     json_writer_init(&w, &row);
     jw_object(&w);
-    number_member(&w, "id", hook->id);
-    text_member(&w, "token", progress->token);
-    number_member(&w, "delivered", progress->delivered);
-    number_member(&w, "failures", progress->failures);
-    number_member(&w, "attempt-ms", progress->attempt_ms);
-    text_member(&w, "error", progress->error);
+    jw_put_u64(&w, "id", hook->id);
+    jw_put_str(&w, "token", progress->token);
+    jw_put_u64(&w, "delivered", progress->delivered);
+    jw_put_u64(&w, "failures", progress->failures);
+    jw_put_u64(&w, "attempt-ms", progress->attempt_ms);
+    jw_put_str(&w, "error", progress->error);
     jw_end(&w);
     return rows__put(context, &key, &row);
 }

@@ -22,10 +22,7 @@ static status input_like(struct jobs_context *jobs, const struct json *input,
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, input, table != NULL ? replaced : position);
-    if (after.size > 0) {
-        jw_key(&w, "after");
-        jw_str(&w, after);
-    }
+    jw_put_nonempty(&w, "after", after);
     if (table != NULL)
         catalog_ident_write(&w, table, "table");
     jw_end(&w);
@@ -93,10 +90,8 @@ status command_submit_piece(struct jobs_context *jobs, const struct jobs_task *w
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, input, none);
-    jw_key(&w, "part");
-    jw_object(&w);
-    jw_key(&w, "of");
-    jw_u64(&w, whole->id);
+    jw_put_object(&w, "part");
+    jw_put_u64(&w, "of", whole->id);
     (void)jw_members(&w, piece, given);
     jw_end(&w);
     jw_end(&w);

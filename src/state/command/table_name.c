@@ -11,8 +11,7 @@ void command_write_table(struct buf *buf, struct str warehouse, const struct cat
     struct json_writer w;
     json_writer_init(&w, buf);
     jw_object(&w);
-    jw_key(&w, "warehouse");
-    jw_str(&w, warehouse);
+    jw_put_str(&w, "warehouse", warehouse);
     catalog_ident_write(&w, ident, "table");
     jw_end(&w);
 }

@@ -136,20 +136,13 @@ static status add_evidence(struct jobs_context *context, struct jobs_task *task)
     for (size_t i = count < EVIDENCE_MAX ? 0 : count - EVIDENCE_MAX + 1; i < count; i++)
         jw_value(&w, json_at(before, i));
     jw_object(&w);
-    jw_key(&w, "attempt");
-    jw_u64(&w, task->attempt);
-    jw_key(&w, "worker");
-    jw_str(&w, task->worker);
-    jw_key(&w, "fence");
-    jw_u64(&w, task->fence);
-    jw_key(&w, "started-ms");
-    jw_u64(&w, task->started_ms);
-    jw_key(&w, "ended-ms");
-    jw_u64(&w, jobs__now(context));
-    jw_key(&w, "error-class");
-    jw_str(&w, task->error_class);
-    jw_key(&w, "error");
-    jw_str(&w, task->error);
+    jw_put_u64(&w, "attempt", task->attempt);
+    jw_put_str(&w, "worker", task->worker);
+    jw_put_u64(&w, "fence", task->fence);
+    jw_put_u64(&w, "started-ms", task->started_ms);
+    jw_put_u64(&w, "ended-ms", jobs__now(context));
+    jw_put_str(&w, "error-class", task->error_class);
+    jw_put_str(&w, "error", task->error);
     jw_end(&w);
     jw_end(&w);
     TRY(buf_finish(&text, "the failures of a task", context->diag));

@@ -30,10 +30,8 @@ static void write_amounts(struct json_writer *w, const void *at)
     const struct jobs_amounts *amounts = at;
     jw_object(w);
     for (size_t i = 0; i < JOBS_RESOURCES; i++)
-        if (amounts->of[i] != 0) {
-            jw_key(w, resources[i]);
-            jw_u64(w, amounts->of[i]);
-        }
+        if (amounts->of[i] != 0)
+            jw_put_u64(w, resources[i], amounts->of[i]);
     jw_end(w);
 }
 

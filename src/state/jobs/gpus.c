@@ -57,8 +57,7 @@ status gpu_links_read(const struct json *topology, struct arena *arena, struct d
 
 static void write_matrix(struct json_writer *w, const struct gpu_links *links, bool of_paths)
 {
-    jw_key(w, of_paths ? "paths" : "links");
-    jw_array(w);
+    jw_put_array(w, of_paths ? "paths" : "links");
     for (size_t a = 0; a < links->count; a++) {
         jw_array(w);
         for (size_t b = 0, at = a * links->count; b < links->count; b++, at++)

@@ -97,8 +97,7 @@ status jobs_add_topology(struct jobs_context *context, struct jobs_worker *worke
     buf_init(&text, context->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "gpus");
-    jw_raw(&w, gpus);
+    jw_put_raw(&w, "gpus", gpus);
     gpu_links_write(&w, &links);
     jw_end(&w);
     worker->topology = buf_view(&text);

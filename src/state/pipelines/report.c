@@ -346,15 +346,12 @@ static status take_all(struct report *report)
 static void write_known(struct json_writer *w, const struct streams_partition *partitions,
                         size_t count)
 {
-    jw_key(w, "known");
-    jw_array(w);
+    jw_put_array(w, "known");
     for (size_t i = 0; i < count;) {
         struct str topic = partitions[i].topic;
         jw_object(w);
-        jw_key(w, "topic");
-        jw_str(w, topic);
-        jw_key(w, "partitions");
-        jw_array(w);
+        jw_put_str(w, "topic", topic);
+        jw_put_array(w, "partitions");
         for (; i < count && str_eq(partitions[i].topic, topic); i++)
             jw_u64(w, partitions[i].partition);
         jw_end(w);
@@ -380,8 +377,7 @@ static status write_tables(const struct report *report, struct json_writer *w)
     struct streams_change *tables;
     size_t count;
     TRY(tables__list(report->context, report->pipeline, &tables, &count));
-    jw_key(w, "tables");
-    jw_array(w);
+    jw_put_array(w, "tables");
     for (size_t i = 0; i < count; i++) {
         const struct streams_change told = {.table = tables[i].table,
                                             .source = tables[i].source,
@@ -419,14 +415,12 @@ static status answer(const struct report *report, struct json_writer *w)
         if (!partitions[i].is_dormant)
             partitions[count++] = partitions[i];
     }
-    jw_key(w, "id");
-    jw_u64(w, pipeline->id);
-    jw_key(w, "replay");
-    jw_u64(w, runs && report->slot == 0 && pipeline->replay > pipeline->replayed ? pipeline->replay
-                                                                                 : 0);
+    jw_put_u64(w, "id", pipeline->id);
+    jw_put_u64(w, "replay",
+               runs && report->slot == 0 && pipeline->replay > pipeline->replayed ? pipeline->replay
+                                                                                  : 0);
     write_known(w, partitions, count);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_array(w, "partitions");
     for (size_t i = 0; i < count && runs; i++)
         if (partitions[i].slot == report->slot)
             fields_write(w, &own_fields, &partitions[i]);

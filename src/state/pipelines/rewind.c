@@ -157,27 +157,19 @@ static status write_change(struct rewind *rewind, const struct table_walk *walk,
     TRY(catalog_main_branch(rewind->context->catalog, rewind->context->warehouse.id, walk->now.id,
                             &current, &ref));
     jw_object(w);
-    jw_key(w, "identifier");
-    jw_object(w);
-    jw_key(w, "namespace");
-    jw_value(w, rewind->pipeline.definition.namespace);
-    jw_key(w, "name");
-    jw_str(w, walk->now.table);
+    jw_put_object(w, "identifier");
+    jw_put_value(w, "namespace", rewind->pipeline.definition.namespace);
+    jw_put_str(w, "name", walk->now.table);
     jw_end(w);
-    jw_key(w, "requirements");
-    jw_raw(w, STR("[]"));
-    jw_key(w, "updates");
-    jw_array(w);
+    jw_put_raw(w, "requirements", STR("[]"));
+    jw_put_array(w, "updates");
     jw_object(w);
-    jw_key(w, "action");
-    jw_cstr(w, walk->target == CATALOG_NO_SNAPSHOT ? "remove-snapshot-ref" : "set-snapshot-ref");
-    jw_key(w, "ref-name");
-    jw_cstr(w, "main");
+    jw_put_cstr(w, "action",
+                walk->target == CATALOG_NO_SNAPSHOT ? "remove-snapshot-ref" : "set-snapshot-ref");
+    jw_put_cstr(w, "ref-name", "main");
     if (walk->target != CATALOG_NO_SNAPSHOT) {
-        jw_key(w, "type");
-        jw_cstr(w, "branch");
-        jw_key(w, "snapshot-id");
-        jw_i64(w, walk->target);
+        jw_put_cstr(w, "type", "branch");
+        jw_put_i64(w, "snapshot-id", walk->target);
         if (ref != NULL)
             (void)jw_members(w, ref, replaced); /* the branch keeps its retention */
     }
@@ -199,8 +191,7 @@ static status roll_back(struct rewind *rewind)
     buf_init(&body, catalog->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "table-changes");
-    jw_array(&w);
+    jw_put_array(&w, "table-changes");
     for (size_t i = 0; i < rewind->table_count; i++) {
         TRY(check_target(rewind, &rewind->tables[i]));
         if (rewind->tables[i].target != rewind->tables[i].now.snapshot)

@@ -95,37 +95,21 @@ status streams_health(struct streams_context *context, const struct streams_pipe
 
 /* --- JSON --- */
 
-static void write_number(struct json_writer *w, const char *key, uint64_t value)
-{
-    jw_key(w, key);
-    jw_u64(w, value);
-}
-
-static void write_text(struct json_writer *w, const char *key, struct str text)
-{
-    if (text.size == 0)
-        return;
-    jw_key(w, key);
-    jw_str(w, text);
-}
-
 static void write_question(struct json_writer *w, const struct streams_pipeline *pipeline,
                            const struct streams_partition *partitions, size_t count)
 {
-    jw_key(w, "question");
-    jw_object(w);
-    write_text(w, "kind", str_from(streams__question_name(pipeline->question)));
-    write_text(w, "topic", pipeline->question_topic);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_object(w, "question");
+    jw_put_nonempty(w, "kind", str_from(streams__question_name(pipeline->question)));
+    jw_put_nonempty(w, "topic", pipeline->question_topic);
+    jw_put_array(w, "partitions");
     for (size_t i = 0; i < count; i++)
         if (str_eq(partitions[i].topic, pipeline->question_topic) &&
             (partitions[i].is_in_question || !streams__names_partitions(pipeline->question)))
             jw_u64(w, partitions[i].partition);
     jw_end(w);
     if (pipeline->question == STREAMS_REJECTED)
-        write_number(w, "offset", (uint64_t)pipeline->question_offset);
-    write_text(w, "text", pipeline->question_text);
+        jw_put_u64(w, "offset", (uint64_t)pipeline->question_offset);
+    jw_put_nonempty(w, "text", pipeline->question_text);
     jw_end(w);
 }
 
@@ -136,44 +120,38 @@ static void write_partition(struct json_writer *w, const struct streams_pipeline
     uint64_t time_ms = (uint64_t)i64_max(partition->timestamp_ms, 0);
     uint64_t lag = lag_of(partition);
     jw_object(w);
-    write_text(w, "topic", partition->topic);
-    write_number(w, "partition", partition->partition);
-    write_number(w, "task", partition->slot);
-    jw_key(w, "next");
-    jw_i64(w, partition->next);
-    write_text(w, "position", partition->position);
-    write_text(w, "oldest", partition->oldest);
-    jw_key(w, "end");
-    jw_i64(w, partition->end);
-    write_number(w, "timestamp-ms", time_ms);
-    write_number(w, "lag", lag);
+    jw_put_nonempty(w, "topic", partition->topic);
+    jw_put_u64(w, "partition", partition->partition);
+    jw_put_u64(w, "task", partition->slot);
+    jw_put_i64(w, "next", partition->next);
+    jw_put_nonempty(w, "position", partition->position);
+    jw_put_nonempty(w, "oldest", partition->oldest);
+    jw_put_i64(w, "end", partition->end);
+    jw_put_u64(w, "timestamp-ms", time_ms);
+    jw_put_u64(w, "lag", lag);
     if (lag == 0 || time_ms > 0)
-        write_number(w, "behind-ms", lag == 0 ? 0 : now_ms - u64_min(now_ms, time_ms));
-    write_number(w, "messages-per-s", flows ? partition->messages_per_s : 0);
-    write_number(w, "bytes-per-s", flows ? partition->bytes_per_s : 0);
-    if (partition->is_dormant) {
-        jw_key(w, "dormant");
-        jw_bool(w, true);
-    }
+        jw_put_u64(w, "behind-ms", lag == 0 ? 0 : now_ms - u64_min(now_ms, time_ms));
+    jw_put_u64(w, "messages-per-s", flows ? partition->messages_per_s : 0);
+    jw_put_u64(w, "bytes-per-s", flows ? partition->bytes_per_s : 0);
+    if (partition->is_dormant)
+        jw_put_bool(w, "dormant", true);
     jw_end(w);
 }
 
 static status write_tasks(struct streams_context *context, const struct streams_pipeline *pipeline,
                           struct json_writer *w)
 {
-    jw_key(w, "tasks");
-    jw_array(w);
+    jw_put_array(w, "tasks");
     for (size_t i = 0; i < pipeline->slots.count; i++) {
         struct jobs_task task;
         TRY(jobs_get_task(context->jobs, pipeline->slots.items[i].task, &task));
         jw_object(w);
-        write_number(w, "slot", i);
-        write_number(w, "task", task.id);
-        write_text(w, "state", str_from(jobs_state_name(task.state)));
-        jw_key(w, "worker");
-        jw_str(w, task.state == JOBS_RUNNING ? task.worker : STR(""));
-        write_text(w, "problem", pipeline->slots.items[i].problem);
-        write_text(w, "last-error", task.error);
+        jw_put_u64(w, "slot", i);
+        jw_put_u64(w, "task", task.id);
+        jw_put_nonempty(w, "state", str_from(jobs_state_name(task.state)));
+        jw_put_str(w, "worker", task.state == JOBS_RUNNING ? task.worker : STR(""));
+        jw_put_nonempty(w, "problem", pipeline->slots.items[i].problem);
+        jw_put_nonempty(w, "last-error", task.error);
         jw_end(w);
     }
     jw_end(w);
@@ -183,26 +161,24 @@ static status write_tasks(struct streams_context *context, const struct streams_
 static void write_figures(struct json_writer *w, const struct streams_pipeline *pipeline,
                           const struct streams_health *health)
 {
-    write_number(w, "commits", pipeline->counts.commits);
-    write_number(w, "rows", pipeline->counts.rows);
-    write_number(w, "rejected", pipeline->counts.rejected);
+    jw_put_u64(w, "commits", pipeline->counts.commits);
+    jw_put_u64(w, "rows", pipeline->counts.rows);
+    jw_put_u64(w, "rejected", pipeline->counts.rejected);
     if (pipeline->reasons.count > 0) {
         jw_key(w, "reasons");
         rejections__reasons_form.write(w, &pipeline->reasons);
     }
-    write_number(w, "missing-changes", pipeline->missing_changes);
-    write_number(w, "messages", pipeline->counts.messages);
-    write_number(w, "bytes", pipeline->counts.bytes);
-    write_number(w, "last-commit-ms", pipeline->last_commit_ms);
-    write_number(w, "freshness-ms", pipeline->freshness_ms);
-    write_number(w, "lag", health->lag);
-    jw_key(w, "lag-is-known");
-    jw_bool(w, health->knows_lag);
-    write_number(w, "messages-per-s", health->messages_per_s);
-    write_number(w, "bytes-per-s", health->bytes_per_s);
-    write_number(w, "history", pipeline->history_next - pipeline->history_first);
-    jw_key(w, "replay-wanted");
-    jw_bool(w, pipeline->replay > pipeline->replayed);
+    jw_put_u64(w, "missing-changes", pipeline->missing_changes);
+    jw_put_u64(w, "messages", pipeline->counts.messages);
+    jw_put_u64(w, "bytes", pipeline->counts.bytes);
+    jw_put_u64(w, "last-commit-ms", pipeline->last_commit_ms);
+    jw_put_u64(w, "freshness-ms", pipeline->freshness_ms);
+    jw_put_u64(w, "lag", health->lag);
+    jw_put_bool(w, "lag-is-known", health->knows_lag);
+    jw_put_u64(w, "messages-per-s", health->messages_per_s);
+    jw_put_u64(w, "bytes-per-s", health->bytes_per_s);
+    jw_put_u64(w, "history", pipeline->history_next - pipeline->history_first);
+    jw_put_bool(w, "replay-wanted", pipeline->replay > pipeline->replayed);
 }
 
 static status write_unfilled(struct streams_context *context,
@@ -213,23 +189,22 @@ static status write_unfilled(struct streams_context *context,
     if (streams_tables_to_check(pipeline) == 0)
         return OK;
     TRY(tables__list(context, pipeline, &tables, &count));
-    jw_key(w, "unfilled");
-    jw_array(w);
+    jw_put_array(w, "unfilled");
     if (pipeline->doubts.size > 0) {
         jw_object(w);
-        write_text(w, "table", pipeline->definition.table);
-        write_text(w, "columns", STR("*"));
-        write_text(w, "why", pipeline->doubts);
+        jw_put_nonempty(w, "table", pipeline->definition.table);
+        jw_put_nonempty(w, "columns", STR("*"));
+        jw_put_nonempty(w, "why", pipeline->doubts);
         jw_end(w);
     }
     for (size_t i = 0; i < count; i++) {
         if (tables[i].unfilled.size == 0)
             continue;
         jw_object(w);
-        write_text(w, "table", tables[i].table);
-        write_text(w, "columns", tables[i].unfilled);
+        jw_put_nonempty(w, "table", tables[i].table);
+        jw_put_nonempty(w, "columns", tables[i].unfilled);
         if (tables[i].why.size > 0)
-            write_text(w, "why", tables[i].why);
+            jw_put_nonempty(w, "why", tables[i].why);
         jw_end(w);
     }
     jw_end(w);
@@ -256,13 +231,13 @@ static status write_warning(struct streams_context *context,
             TRY(tables__look(context, pipeline, &change));
         if (change.snapshot == CATALOG_NO_SNAPSHOT)
             continue;
-        write_text(w, "warning",
-                   arena_printf(arena,
-                                "the table %.*s has rows already. If they are from the same "
-                                "messages, %s",
-                                STR_ARG(change.table),
-                                has_key ? "they go back to older values until the lag is 0"
-                                        : "they will be there twice"));
+        jw_put_nonempty(w, "warning",
+                        arena_printf(arena,
+                                     "the table %.*s has rows already. If they are from the same "
+                                     "messages, %s",
+                                     STR_ARG(change.table),
+                                     has_key ? "they go back to older values until the lag is 0"
+                                             : "they will be there twice"));
         break;
     }
     return OK;
@@ -280,26 +255,23 @@ status streams_show(struct streams_context *context, struct str name, uint64_t n
     TRY(streams_partitions(context, &pipeline, &partitions, &count));
     TRY(find_health(context, &pipeline, partitions, count, now_ms, &health));
     jw_object(w);
-    write_text(w, "name", pipeline.name);
-    write_number(w, "id", pipeline.id);
-    jw_key(w, "definition");
-    jw_value(w, pipeline.json);
-    write_text(w, "owner", pipeline.owner.user);
-    jw_key(w, "has-secrets");
-    jw_bool(w, pipeline.secrets.size > 0);
-    write_text(w, "state", str_from(states[health.state]));
+    jw_put_nonempty(w, "name", pipeline.name);
+    jw_put_u64(w, "id", pipeline.id);
+    jw_put_value(w, "definition", pipeline.json);
+    jw_put_nonempty(w, "owner", pipeline.owner.user);
+    jw_put_bool(w, "has-secrets", pipeline.secrets.size > 0);
+    jw_put_nonempty(w, "state", str_from(states[health.state]));
     if (health.state == STREAMS_BLOCKED)
         write_question(w, &pipeline, partitions, count);
-    write_text(w, "problem", health.problem);
+    jw_put_nonempty(w, "problem", health.problem);
     TRY(write_warning(context, &pipeline, w));
     TRY(write_unfilled(context, &pipeline, w));
-    write_text(w, "cluster-id", pipeline.cluster_id);
+    jw_put_nonempty(w, "cluster-id", pipeline.cluster_id);
     if (pipeline.definition.is_pulsar)
-        write_text(w, "subscription",
-                   pipeline_subscription(&pipeline.definition, context->warehouse.name, room));
+        jw_put_nonempty(w, "subscription",
+                        pipeline_subscription(&pipeline.definition, context->warehouse.name, room));
     write_figures(w, &pipeline, &health);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_array(w, "partitions");
     for (size_t i = 0; i < count; i++)
         write_partition(w, &pipeline, &partitions[i], now_ms);
     jw_end(w);

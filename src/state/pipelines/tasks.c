@@ -25,12 +25,9 @@ static status add_task(struct streams_context *context, struct streams_pipeline 
     buf_init(&input, context->jobs->arena, INPUT_BYTES_MAX);
     json_writer_init(&w, &input);
     jw_object(&w);
-    jw_key(&w, "warehouse");
-    jw_str(&w, context->warehouse.name);
-    jw_key(&w, "pipeline");
-    jw_str(&w, pipeline->name);
-    jw_key(&w, "slot");
-    jw_u64(&w, pipeline->slots.count);
+    jw_put_str(&w, "warehouse", context->warehouse.name);
+    jw_put_str(&w, "pipeline", pipeline->name);
+    jw_put_u64(&w, "slot", pipeline->slots.count);
     jw_end(&w);
     TRY(buf_finish(&input, "the input of a task", context->jobs->diag));
     const struct jobs_work work = {.kind = STR(STREAMS_KIND),

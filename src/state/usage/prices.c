@@ -213,6 +213,5 @@ void prices_write_money(struct json_writer *w, const char *key, double money)
     struct str digits = {text, (size_t)snprintf(text, sizeof(text), "%.12f", money)};
     while (digits.data[digits.size - 1] == '0' && digits.data[digits.size - 2] != '.')
         digits.size--;
-    jw_key(w, key);
-    jw_raw(w, digits);
+    jw_put_raw(w, key, digits);
 }

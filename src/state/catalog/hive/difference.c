@@ -254,16 +254,11 @@ static void set_ref(struct difference *self, struct str name, const struct json 
     buf_byte(&self->updates, ',');
     json_writer_init(&w, &self->updates);
     jw_object(&w);
-    jw_key(&w, "action");
-    jw_cstr(&w, id == -1 ? "remove-snapshot-ref" : "set-snapshot-ref");
-    jw_key(&w, "ref-name");
-    jw_str(&w, name);
-    jw_key(&w, "snapshot-id");
-    jw_i64(&w, id);
-    if (jw_members(&w, ref, own) == 0) {
-        jw_key(&w, "type");
-        jw_cstr(&w, "branch");
-    }
+    jw_put_cstr(&w, "action", id == -1 ? "remove-snapshot-ref" : "set-snapshot-ref");
+    jw_put_str(&w, "ref-name", name);
+    jw_put_i64(&w, "snapshot-id", id);
+    if (jw_members(&w, ref, own) == 0)
+        jw_put_cstr(&w, "type", "branch");
     jw_end(&w);
 }
 

@@ -190,25 +190,18 @@ static bool is_due(struct check *check, const struct figures *now)
 
 /* --- the task (M2) --- */
 
-static void write_number(struct json_writer *w, const char *name, uint64_t value)
-{
-    jw_key(w, name);
-    jw_u64(w, value);
-}
-
 static void write_limits(const struct check *check, const struct figures *now,
                          struct json_writer *w)
 {
     const struct maintenance_moment *since = &check->out->marks.since;
-    jw_key(w, "limits");
-    jw_object(w);
-    write_number(w, "max-bytes", now->left);
+    jw_put_object(w, "limits");
+    jw_put_u64(w, "max-bytes", now->left);
     /* A table that was rolled back or registered again may have other files with old numbers. */
     bool is_known = since->ms != 0 && since->sequence_number <= now->moment.sequence_number;
     if (is_known && check->header.format_version >= 2)
-        write_number(w, "since-sequence-number", since->sequence_number);
+        jw_put_u64(w, "since-sequence-number", since->sequence_number);
     else if (is_known)
-        write_number(w, "since-ms", since->ms);
+        jw_put_u64(w, "since-ms", since->ms);
     jw_end(w);
 }
 
@@ -234,10 +227,10 @@ static status write_options(struct check *check, const struct figures *now)
     json_writer_init(&w, &options);
     jw_object(&w);
     (void)jw_members(&w, config, left_out);
-    write_number(&w, "target-file-size-bytes", now->target);
+    jw_put_u64(&w, "target-file-size-bytes", now->target);
     for (size_t i = 0; i < COUNTOF(defaults); i++)
         if (json_get(config, defaults[i].name) == NULL)
-            write_number(&w, defaults[i].name, defaults[i].value);
+            jw_put_u64(&w, defaults[i].name, defaults[i].value);
     if (check->out->has_budget)
         write_limits(check, now, &w);
     jw_end(&w);

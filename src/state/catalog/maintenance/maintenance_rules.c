@@ -271,12 +271,6 @@ static status check_statistics(struct check *check)
 
 /* --- the options of a task, from its policy --- */
 
-static void write_number(struct json_writer *w, const char *name, uint64_t value)
-{
-    jw_key(w, name);
-    jw_u64(w, value);
-}
-
 /* The task looks at the retention again when it runs. These numbers are for the check of its
  * owner's rights, and for a leader of an older version. */
 static status write_options(struct check *check, enum maintenance_kind kind)
@@ -287,13 +281,13 @@ static status write_options(struct check *check, enum maintenance_kind kind)
     json_writer_init(&w, &options);
     jw_object(&w);
     if (kind == MAINTENANCE_EXPIRE) {
-        write_number(&w, "older-than-ms", u64_max((uint64_t)retention->older_than_ms, 1));
-        write_number(&w, "keep", retention->keep);
+        jw_put_u64(&w, "older-than-ms", u64_max((uint64_t)retention->older_than_ms, 1));
+        jw_put_u64(&w, "keep", retention->keep);
         if (retention->snapshots.ref_age_ms != 0)
-            write_number(&w, "max-ref-age-ms", retention->ref_age_ms);
+            jw_put_u64(&w, "max-ref-age-ms", retention->ref_age_ms);
     }
     if (kind == MAINTENANCE_ORPHANS)
-        write_number(&w, "older-than-ms", u64_max(retention->orphans_older_than_ms, 1));
+        jw_put_u64(&w, "older-than-ms", u64_max(retention->orphans_older_than_ms, 1));
     jw_end(&w);
     check->out->advice[kind].options = buf_view(&options);
     return buf_finish(&options, "the options of a task", check->context->diag);
@@ -364,7 +358,7 @@ status catalog_maintenance_decide(struct catalog_context *context,
     jw_object(&w);
     for (size_t i = 0; i < COUNTOF(marks_row); i++)
         if (i < MARKS_BEFORE_VERSION_4 || (needs->has_budget && *mark_at(&marks, i) != 0))
-            write_number(&w, marks_row[i].name, *mark_at(&marks, i));
+            jw_put_u64(&w, marks_row[i].name, *mark_at(&marks, i));
     jw_end(&w);
     return rows__put(context, &key, &row);
 }

@@ -91,12 +91,6 @@ static status get_policy(struct catalog_context *context, const struct home *hom
     return read_policy(context, home->warehouse.id, home->namespace_id, row, out);
 }
 
-static void text_member(struct json_writer *w, const char *name, struct str value)
-{
-    jw_key(w, name);
-    jw_str(w, value);
-}
-
 static status put_policy(struct catalog_context *context, const struct home *home,
                          const struct catalog_policy *policy)
 {
@@ -105,12 +99,11 @@ static status put_policy(struct catalog_context *context, const struct home *hom
     struct json_writer w;
     json_writer_init(&w, &row);
     jw_object(&w);
-    text_member(&w, "name", policy->name);
-    text_member(&w, "type", str_from(types[policy->type]));
-    text_member(&w, "description", policy->description);
-    text_member(&w, "content", policy->content);
-    jw_key(&w, "version");
-    jw_u64(&w, policy->version);
+    jw_put_str(&w, "name", policy->name);
+    jw_put_str(&w, "type", str_from(types[policy->type]));
+    jw_put_str(&w, "description", policy->description);
+    jw_put_str(&w, "content", policy->content);
+    jw_put_u64(&w, "version", policy->version);
     jw_end(&w);
     return rows__put(context, &key, &row);
 }
@@ -308,17 +301,14 @@ static status put_attached(struct catalog_context *context, struct str key,
     struct json_writer w;
     json_writer_init(&w, &row);
     jw_object(&w);
-    jw_key(&w, "namespace");
-    jw_u64(&w, policy->namespace_id);
-    text_member(&w, "name", policy->name);
+    jw_put_u64(&w, "namespace", policy->namespace_id);
+    jw_put_str(&w, "name", policy->name);
     if (owner->user.size > 0) {
-        text_member(&w, "owner", owner->user);
-        jw_key(&w, "owner-facts");
-        jw_raw(&w, owner->facts);
+        jw_put_str(&w, "owner", owner->user);
+        jw_put_raw(&w, "owner-facts", owner->facts);
     }
     if (owner->user.size > 0 && table != NULL) {
-        jw_key(&w, "table");
-        jw_object(&w);
+        jw_put_object(&w, "table");
         catalog_ident_write(&w, table, "name");
         jw_end(&w);
     }

@@ -300,8 +300,7 @@ static void write_total(const struct catalog_append *append, struct json_writer 
     if (!number_of(summary, totals[at].added, &added))
         added = 0;
     (void)snprintf(text, sizeof(text), "%" PRId64, before + added);
-    jw_key(writer, totals[at].total);
-    jw_cstr(writer, text);
+    jw_put_cstr(writer, totals[at].total, text);
 }
 
 static void write_summary(const struct catalog_append *append, struct json_writer *writer)
@@ -321,15 +320,8 @@ static void write_summary(const struct catalog_append *append, struct json_write
         jw_key_str(writer, key);
         jw_value(writer, value);
     }
-    jw_key(writer, CATALOG_APPEND_SENT);
-    jw_str(writer, append->manifest_list);
+    jw_put_str(writer, CATALOG_APPEND_SENT, append->manifest_list);
     jw_end(writer);
-}
-
-static void write_number(struct json_writer *writer, const char *key, int64_t value)
-{
-    jw_key(writer, key);
-    jw_i64(writer, value);
 }
 
 static void write_snapshot(const struct catalog_append *append, struct str manifest_list,
@@ -350,16 +342,15 @@ static void write_snapshot(const struct catalog_append *append, struct str manif
     jw_object(writer);
     (void)jw_members(writer, append->snapshot, replaced);
     if (append->has_parent)
-        write_number(writer, "parent-snapshot-id", append->parent_id);
-    write_number(writer, "sequence-number", append->sequence_number);
-    write_number(writer, "timestamp-ms", i64_max(time_ms, parent_ms));
-    jw_key(writer, "manifest-list");
-    jw_str(writer, manifest_list);
+        jw_put_i64(writer, "parent-snapshot-id", append->parent_id);
+    jw_put_i64(writer, "sequence-number", append->sequence_number);
+    jw_put_i64(writer, "timestamp-ms", i64_max(time_ms, parent_ms));
+    jw_put_str(writer, "manifest-list", manifest_list);
     jw_key(writer, "summary");
     write_summary(append, writer);
     if (append->format_version >= 3) {
-        write_number(writer, "first-row-id", append->first_row_id);
-        write_number(writer, "added-rows", added_rows);
+        jw_put_i64(writer, "first-row-id", append->first_row_id);
+        jw_put_i64(writer, "added-rows", added_rows);
     }
     jw_end(writer);
 }
@@ -374,10 +365,8 @@ static void write_requirements(const struct catalog_append *append, struct json_
         if (!is_about(requirement, append->branch))
             jw_value(writer, requirement);
     jw_object(writer);
-    jw_key(writer, "type");
-    jw_cstr(writer, "assert-ref-snapshot-id");
-    jw_key(writer, "ref");
-    jw_str(writer, append->branch);
+    jw_put_cstr(writer, "type", "assert-ref-snapshot-id");
+    jw_put_str(writer, "ref", append->branch);
     jw_key(writer, "snapshot-id");
     if (append->has_parent)
         jw_i64(writer, append->parent_id);
@@ -392,17 +381,13 @@ static void write_change(const struct catalog_append *append, struct str manifes
 {
     const struct json *identifier = json_get(append->change, "identifier");
     jw_object(writer);
-    if (identifier != NULL) {
-        jw_key(writer, "identifier");
-        jw_value(writer, identifier);
-    }
+    if (identifier != NULL)
+        jw_put_value(writer, "identifier", identifier);
     jw_key(writer, "requirements");
     write_requirements(append, writer);
-    jw_key(writer, "updates");
-    jw_array(writer);
+    jw_put_array(writer, "updates");
     jw_object(writer);
-    jw_key(writer, "action");
-    jw_cstr(writer, "add-snapshot");
+    jw_put_cstr(writer, "action", "add-snapshot");
     jw_key(writer, "snapshot");
     write_snapshot(append, manifest_list, added_rows, writer);
     jw_end(writer);
@@ -424,8 +409,7 @@ status catalog_append_body(const struct catalog_append *append,
     json_writer_init(&writer, &text);
     if (request->op == CATALOG_TRANSACTION_COMMIT) {
         jw_object(&writer);
-        jw_key(&writer, "table-changes");
-        jw_array(&writer);
+        jw_put_array(&writer, "table-changes");
     }
     write_change(append, manifest_list, added_rows, &writer);
     if (request->op == CATALOG_TRANSACTION_COMMIT) {

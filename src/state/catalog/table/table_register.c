@@ -473,8 +473,7 @@ static status put_ref(struct table_edit *edit, struct str name, bool is_tag,
     table__buf(edit, &text);
     json_writer_init(&writer, &text);
     jw_object(&writer);
-    jw_key(&writer, "name");
-    jw_str(&writer, name);
+    jw_put_str(&writer, "name", name);
     while (json_next(&iter, &member, &value)) {
         if (str_is(member, "name") || json_is_null(value))
             continue; /* a row has one name; Iceberg's refs have no such member */

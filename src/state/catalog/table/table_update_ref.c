@@ -71,10 +71,8 @@ status table__ref_get(struct table_edit *edit, struct str name, struct table_ref
 
 static void write_optional(struct json_writer *writer, const char *key, bool has, int64_t value)
 {
-    if (has) {
-        jw_key(writer, key);
-        jw_i64(writer, value);
-    }
+    if (has)
+        jw_put_i64(writer, key, value);
 }
 
 status table__ref_put(struct table_edit *edit, const struct table_ref *ref)
@@ -85,12 +83,9 @@ status table__ref_put(struct table_edit *edit, const struct table_ref *ref)
     table__buf(edit, &text);
     json_writer_init(&writer, &text);
     jw_object(&writer);
-    jw_key(&writer, "name");
-    jw_str(&writer, ref->name);
-    jw_key(&writer, "snapshot-id");
-    jw_i64(&writer, ref->snapshot_id);
-    jw_key(&writer, "type");
-    jw_cstr(&writer, ref->is_tag ? "tag" : "branch");
+    jw_put_str(&writer, "name", ref->name);
+    jw_put_i64(&writer, "snapshot-id", ref->snapshot_id);
+    jw_put_cstr(&writer, "type", ref->is_tag ? "tag" : "branch");
     write_optional(&writer, "min-snapshots-to-keep", ref->has_min_snapshots,
                    ref->min_snapshots_to_keep);
     write_optional(&writer, "max-snapshot-age-ms", ref->has_max_snapshot_age,

@@ -103,12 +103,9 @@ static status write_summary(const struct json *summary, struct diag *diag, struc
     struct str operation = STR("overwrite");
     bool found = false;
     TRY(json_opt_str(summary, "operation", "summary", diag, &operation, &found));
-    jw_key(w, "summary");
-    jw_object(w);
-    if (!found) {
-        jw_key(w, "operation");
-        jw_str(w, operation);
-    }
+    jw_put_object(w, "summary");
+    if (!found)
+        jw_put_str(w, "operation", operation);
     if (!json_is_null(summary))
         TRY(table__texts_write(summary, "summary", diag, w));
     jw_end(w);

@@ -23,24 +23,15 @@ void view__write_header(const struct view *view, struct buf *out)
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "view-uuid");
-    jw_str(&w, header->uuid);
-    jw_key(&w, "format-version");
-    jw_i64(&w, header->format_version);
-    jw_key(&w, "location");
-    jw_str(&w, header->location);
-    jw_key(&w, "current-version-id");
-    jw_i64(&w, header->current_version_id);
-    jw_key(&w, "version");
-    jw_u64(&w, header->version);
-    jw_key(&w, "metadata-location");
-    jw_str(&w, header->metadata_location);
-    jw_key(&w, "next-log");
-    jw_u64(&w, header->next_log);
-    if (header->extra != NULL) {
-        jw_key(&w, "extra");
-        jw_value(&w, header->extra);
-    }
+    jw_put_str(&w, "view-uuid", header->uuid);
+    jw_put_i64(&w, "format-version", header->format_version);
+    jw_put_str(&w, "location", header->location);
+    jw_put_i64(&w, "current-version-id", header->current_version_id);
+    jw_put_u64(&w, "version", header->version);
+    jw_put_str(&w, "metadata-location", header->metadata_location);
+    jw_put_u64(&w, "next-log", header->next_log);
+    if (header->extra != NULL)
+        jw_put_value(&w, "extra", header->extra);
     jw_end(&w);
 }
 
