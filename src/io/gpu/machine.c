@@ -129,15 +129,13 @@ static void write_text(struct json_writer *w, const char *key, const char *text)
 {
     if (text[0] == '\0' || !str_is_utf8(str_from(text)))
         return;
-    jw_key(w, key);
-    jw_cstr(w, text);
+    jw_put_cstr(w, key, text);
 }
 
 void gpu_machine_write(struct json_writer *w, const struct gpu_machine *machine)
 {
     jw_object(w);
-    jw_key(w, "gpus");
-    jw_array(w);
+    jw_put_array(w, "gpus");
     for (size_t i = 0; i < machine->count; i++) {
         jw_object(w);
         write_text(w, "id", machine->devices[i].id);

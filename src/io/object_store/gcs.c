@@ -81,14 +81,9 @@ static struct str header_json(const struct storage_profile *profile, struct aren
     buf_init(&buf, arena, ANSWER_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "alg");
-    jw_cstr(&w, "RS256");
-    jw_key(&w, "typ");
-    jw_cstr(&w, "JWT");
-    if (profile->private_key_id.size > 0) {
-        jw_key(&w, "kid");
-        jw_str(&w, profile->private_key_id);
-    }
+    jw_put_cstr(&w, "alg", "RS256");
+    jw_put_cstr(&w, "typ", "JWT");
+    jw_put_nonempty(&w, "kid", profile->private_key_id);
     jw_end(&w);
     return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
 }
@@ -100,16 +95,11 @@ static struct str claims_json(const struct gcs_tokens *tokens, uint64_t now_s, s
     buf_init(&buf, arena, ANSWER_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "iss");
-    jw_str(&w, tokens->profile->client_email);
-    jw_key(&w, "scope");
-    jw_cstr(&w, tokens->scope);
-    jw_key(&w, "aud");
-    jw_str(&w, token_uri(tokens));
-    jw_key(&w, "iat");
-    jw_u64(&w, now_s);
-    jw_key(&w, "exp");
-    jw_u64(&w, now_s + TOKEN_VALID_S);
+    jw_put_str(&w, "iss", tokens->profile->client_email);
+    jw_put_cstr(&w, "scope", tokens->scope);
+    jw_put_str(&w, "aud", token_uri(tokens));
+    jw_put_u64(&w, "iat", now_s);
+    jw_put_u64(&w, "exp", now_s + TOKEN_VALID_S);
     jw_end(&w);
     return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
 }

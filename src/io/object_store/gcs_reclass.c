@@ -82,11 +82,9 @@ static status write_body(struct rewrite *rewrite, const struct json *object, str
     for (size_t i = 0; i < COUNTOF(kept); i++) {
         if (json_is_null(json_get(object, kept[i])))
             continue;
-        jw_key(&w, kept[i]);
-        jw_value(&w, json_get(object, kept[i]));
+        jw_put_value(&w, kept[i], json_get(object, kept[i]));
     }
-    jw_key(&w, "storageClass");
-    jw_str(&w, rewrite->storage_class);
+    jw_put_str(&w, "storageClass", rewrite->storage_class);
     jw_end(&w);
     TRY(buf_finish(&buf, "an object's metadata", diag));
     rewrite->body = buf_view(&buf);

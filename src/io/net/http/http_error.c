@@ -88,14 +88,10 @@ struct str http_error_body(struct arena *arena, int http_code, const char *type,
     buf_init(&buf, arena, ERROR_BODY_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "error");
-    jw_object(&w);
-    jw_key(&w, "message");
-    jw_cstr(&w, message);
-    jw_key(&w, "type");
-    jw_cstr(&w, type);
-    jw_key(&w, "code");
-    jw_i64(&w, http_code);
+    jw_put_object(&w, "error");
+    jw_put_cstr(&w, "message", message);
+    jw_put_cstr(&w, "type", type);
+    jw_put_i64(&w, "code", http_code);
     jw_end(&w);
     jw_end(&w);
     return is_ok(buf_finish(&buf, "error body", NULL)) ? buf_view(&buf) : STR("");
