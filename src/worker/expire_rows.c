@@ -213,10 +213,8 @@ static void write_result(const struct expiry *expiry, struct buf *out)
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    for (size_t i = 0; i < COUNTOF(rows); i++) {
-        jw_key(&w, rows[i].key);
-        jw_i64(&w, rows[i].value);
-    }
+    for (size_t i = 0; i < COUNTOF(rows); i++)
+        jw_put_i64(&w, rows[i].key, rows[i].value);
     jw_end(&w);
 }
 

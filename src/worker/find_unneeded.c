@@ -147,21 +147,15 @@ static status report(struct search *search, const struct object_entry *entry, bo
         buf_init(&search->batch, &search->request, SIZE_MAX);
         json_writer_init(w, &search->batch);
         jw_object(w);
-        jw_key(w, "fence");
-        jw_u64(w, search->task->fence.fence);
-        jw_key(w, "from");
-        jw_u64(w, search->sent);
-        jw_key(w, "files");
-        jw_array(w);
+        jw_put_u64(w, "fence", search->task->fence.fence);
+        jw_put_u64(w, "from", search->sent);
+        jw_put_array(w, "files");
     }
     jw_object(w);
-    jw_key(w, "location");
-    jw_str(w, entry->location);
+    jw_put_str(w, "location", entry->location);
     if (is_listed) {
-        jw_key(w, "bytes");
-        jw_u64(w, entry->bytes);
-        jw_key(w, "modified-ms");
-        jw_u64(w, entry->modified_ms);
+        jw_put_u64(w, "bytes", entry->bytes);
+        jw_put_u64(w, "modified-ms", entry->modified_ms);
     }
     jw_end(w);
     return search->in_batch == BATCH_FILES || search->batch.size >= BATCH_BYTES ? flush(search)

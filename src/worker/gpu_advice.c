@@ -122,12 +122,6 @@ static struct sums sum_up(const struct advice *advice)
     return sums;
 }
 
-static void write_number(struct json_writer *w, const char *key, uint64_t number)
-{
-    jw_key(w, key);
-    jw_u64(w, number);
-}
-
 static void write_rules(struct json_writer *w, const struct sums *sums, struct arena *arena)
 {
     const struct {
@@ -139,17 +133,13 @@ static void write_rules(struct json_writer *w, const struct sums *sums, struct a
         {"row-groups", "1,000,000 rows a row group, or one group",
          arena_printf(arena, "%" PRIu64 " on average", sums->rows / u64_max(sums->groups, 1))},
         {"codec", "no gzip, Brotli or LZO", STR("")}};
-    jw_key(w, "rules");
-    jw_array(w);
+    jw_put_array(w, "rules");
     for (size_t i = 0; i < GPU_RULES; i++) {
         jw_object(w);
-        jw_key(w, "rule");
-        jw_cstr(w, rules[i].name);
-        jw_key(w, "wanted");
-        jw_cstr(w, rules[i].wanted);
-        jw_key(w, "found");
-        jw_str(w, rules[i].found);
-        write_number(w, "files", sums->breaks[i]);
+        jw_put_cstr(w, "rule", rules[i].name);
+        jw_put_cstr(w, "wanted", rules[i].wanted);
+        jw_put_str(w, "found", rules[i].found);
+        jw_put_u64(w, "files", sums->breaks[i]);
         jw_end(w);
     }
     jw_end(w);
@@ -173,8 +163,7 @@ static void write_obstacle(struct json_writer *w, const struct advice *advice)
         result = columns_of_schema(arena, buf_view(&schema), &why, &ignored);
     if (is_ok(result))
         return;
-    jw_key(w, "refused");
-    jw_cstr(w, diag_message(&why, result.code));
+    jw_put_cstr(w, "refused", diag_message(&why, result.code));
 }
 
 static void write_rewrite(struct json_writer *w, const struct advice *advice,
@@ -190,18 +179,15 @@ static void write_rewrite(struct json_writer *w, const struct advice *advice,
     bool has_prices = sheet != NULL && is_ok(prices_parse(sheet, NULL, &prices));
     const struct compaction_worth worth =
         worth_of_compaction(&prices, prices_of_store(&prices, table->location), &facts);
-    jw_key(w, "rewrite");
-    jw_object(w);
-    write_number(w, "files", facts.files);
-    write_number(w, "bytes", facts.bytes);
-    write_number(w, "cpu-seconds", worth.cpu_seconds);
-    jw_key(w, "needs-rewrite-all");
-    jw_bool(w, sums->laid_out > 0);
+    jw_put_object(w, "rewrite");
+    jw_put_u64(w, "files", facts.files);
+    jw_put_u64(w, "bytes", facts.bytes);
+    jw_put_u64(w, "cpu-seconds", worth.cpu_seconds);
+    jw_put_bool(w, "needs-rewrite-all", sums->laid_out > 0);
     write_obstacle(w, advice);
     if (has_prices) {
         prices_write_money(w, "cost", worth.work + worth.old_files);
-        jw_key(w, "currency");
-        jw_str(w, prices.currency);
+        jw_put_str(w, "currency", prices.currency);
     }
     jw_end(w);
 }
@@ -212,14 +198,14 @@ static void write_advice(const struct advice *advice, const struct json *sheet, 
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "layout");
-    jw_cstr(&w,
-            parquet_layout_of(advice->job.table.metadata->properties).is_for_gpu ? "gpu" : "usual");
-    write_number(&w, "data-files", advice->files);
-    write_number(&w, "bytes", advice->bytes);
-    write_number(&w, "other-formats", advice->other_files);
-    write_number(&w, "sampled-files", advice->count);
-    write_number(&w, "unfit-files", sums.unfit);
+    jw_put_cstr(&w, "layout",
+                parquet_layout_of(advice->job.table.metadata->properties).is_for_gpu ? "gpu"
+                                                                                     : "usual");
+    jw_put_u64(&w, "data-files", advice->files);
+    jw_put_u64(&w, "bytes", advice->bytes);
+    jw_put_u64(&w, "other-formats", advice->other_files);
+    jw_put_u64(&w, "sampled-files", advice->count);
+    jw_put_u64(&w, "unfit-files", sums.unfit);
     write_rules(&w, &sums, advice->job.task->arena);
     write_rewrite(&w, advice, &sums, sheet);
     jw_end(&w);

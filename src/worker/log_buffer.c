@@ -84,12 +84,9 @@ static void write_lines(const struct log_buffer *buffer, struct json_writer *w)
         struct head head = head_at(buffer, at);
         at += sizeof(head);
         jw_object(w);
-        jw_key(w, "time-ms");
-        jw_u64(w, head.time_ms);
-        jw_key(w, "severity");
-        jw_cstr(w, log_level_name((enum log_level)head.severity));
-        jw_key(w, "text");
-        jw_str(w, (struct str){buffer->data + at, head.size});
+        jw_put_u64(w, "time-ms", head.time_ms);
+        jw_put_cstr(w, "severity", log_level_name((enum log_level)head.severity));
+        jw_put_str(w, "text", (struct str){buffer->data + at, head.size});
         jw_end(w);
         at += head.size;
     }
@@ -101,12 +98,9 @@ struct log_mark log_buffer_write(struct log_buffer *buffer, struct json_writer *
     pthread_mutex_lock(&buffer->lock);
     const struct log_mark mark = {buffer->fence, buffer->next};
     jw_object(w);
-    jw_key(w, "id");
-    jw_u64(w, buffer->task);
-    jw_key(w, "fence");
-    jw_u64(w, buffer->fence);
-    jw_key(w, "from");
-    jw_u64(w, buffer->first);
+    jw_put_u64(w, "id", buffer->task);
+    jw_put_u64(w, "fence", buffer->fence);
+    jw_put_u64(w, "from", buffer->first);
     jw_key(w, "lines");
     write_lines(buffer, w);
     jw_end(w);

@@ -89,18 +89,12 @@ status manifest_walk_save(const struct manifest_walk *walk, const struct manifes
     buf_init(&text, &arena, STATE_BYTES);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "table-uuid");
-    jw_str(&w, walk->table_uuid);
-    jw_key(&w, "snapshot-id");
-    jw_i64(&w, walk->snapshot_id);
-    jw_key(&w, "snapshot-sequence-number");
-    jw_i64(&w, walk->sequence_number);
-    jw_key(&w, "sequence-number");
-    jw_i64(&w, line->sequence_number);
-    jw_key(&w, "manifest");
-    jw_str(&w, line->path);
-    jw_key(&w, "state");
-    jw_raw(&w, state);
+    jw_put_str(&w, "table-uuid", walk->table_uuid);
+    jw_put_i64(&w, "snapshot-id", walk->snapshot_id);
+    jw_put_i64(&w, "snapshot-sequence-number", walk->sequence_number);
+    jw_put_i64(&w, "sequence-number", line->sequence_number);
+    jw_put_str(&w, "manifest", line->path);
+    jw_put_raw(&w, "state", state);
     jw_end(&w);
     status result = buf_finish(&text, "a checkpoint", diag);
     if (is_ok(result))

@@ -234,10 +234,8 @@ static status save(struct mover *mover, const struct manifest_walk *walk,
     json_writer_init(&w, &state);
     list_numbers(mover, numbers);
     jw_object(&w);
-    for (size_t i = 0; i < NUMBERS; i++) {
-        jw_key(&w, numbers[i].name);
-        jw_u64(&w, *numbers[i].value);
-    }
+    for (size_t i = 0; i < NUMBERS; i++)
+        jw_put_u64(&w, numbers[i].name, *numbers[i].value);
     jw_end(&w);
     status result = manifest_walk_save(walk, line, buf_view(&state), diag);
     arena_deinit(&arena);
@@ -281,15 +279,11 @@ static void write_result(const struct mover *mover, struct buf *out)
     uint64_t saved = 0;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "moved");
-    jw_object(&w);
+    jw_put_object(&w, "moved");
     for (enum tier tier = TIER_WARM; tier < TIER_COUNT; tier++) {
-        jw_key(&w, mover->classes[tier]);
-        jw_object(&w);
-        jw_key(&w, "files");
-        jw_u64(&w, mover->moved[tier].files);
-        jw_key(&w, "bytes");
-        jw_u64(&w, mover->moved[tier].bytes);
+        jw_put_object(&w, mover->classes[tier]);
+        jw_put_u64(&w, "files", mover->moved[tier].files);
+        jw_put_u64(&w, "bytes", mover->moved[tier].bytes);
         double reads_max =
             worth_reads_max(&mover->class_prices[TIER_HOT], &mover->class_prices[tier]);
         if (reads_max >= 0)
@@ -298,17 +292,13 @@ static void write_result(const struct mover *mover, struct buf *out)
         saved += mover->moved[tier].saved;
     }
     jw_end(&w);
-    jw_key(&w, "files-there-already");
-    jw_u64(&w, mover->there_already);
-    jw_key(&w, "files-that-do-not-pay");
-    jw_u64(&w, mover->does_not_pay);
+    jw_put_u64(&w, "files-there-already", mover->there_already);
+    jw_put_u64(&w, "files-that-do-not-pay", mover->does_not_pay);
     prices_write_money(&w, "saved-dollars-a-month", (double)saved / 1000000000);
     prices_write_money(&w, "cost-dollars", (double)mover->cost / 1000000000);
-    jw_key(&w, "currency");
-    jw_str(&w, mover->prices.currency);
+    jw_put_str(&w, "currency", mover->prices.currency);
     prices_write_money(&w, "reads-a-month", mover->reads);
-    jw_key(&w, "reads-known-from");
-    jw_cstr(&w, mover->reads_known);
+    jw_put_cstr(&w, "reads-known-from", mover->reads_known);
     jw_end(&w);
 }
 

@@ -157,8 +157,7 @@ static const struct gpu_locks *gpus_of(const struct worker_task *task)
 
 static void write_gpus(struct json_writer *w, const struct worker_task *task)
 {
-    jw_key(w, "gpus");
-    jw_array(w);
+    jw_put_array(w, "gpus");
     for (size_t i = 0; i < GPUS_MAX; i++)
         if ((gpus_of(task)->set >> i & 1) != 0)
             jw_cstr(w, task->worker->options.gpus->devices[i].id);
@@ -216,30 +215,23 @@ static void write_task(struct buf *out, const struct worker_task *task, struct s
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "id");
-    jw_u64(&w, task->fence.task);
-    jw_key(&w, "fence");
-    jw_u64(&w, task->fence.fence);
-    jw_key(&w, "kind");
-    jw_str(&w, task->kind);
-    jw_key(&w, "attempt");
-    jw_u64(&w, task->attempt);
+    jw_put_u64(&w, "id", task->fence.task);
+    jw_put_u64(&w, "fence", task->fence.fence);
+    jw_put_str(&w, "kind", task->kind);
+    jw_put_u64(&w, "attempt", task->attempt);
     jw_key(&w, "input");
     if (limits != NULL) {
         jw_object(&w);
         (void)jw_members(&w, task->input, apart);
         jw_end(&w);
-        jw_key(&w, *apart);
-        jw_value(&w, limits);
+        jw_put_value(&w, *apart, limits);
     } else if (task->input != NULL) {
         jw_value(&w, task->input);
     } else {
         jw_raw(&w, STR("{}"));
     }
-    if (plan.size > 0) {
-        jw_key(&w, "plan");
-        jw_raw(&w, plan);
-    }
+    if (plan.size > 0)
+        jw_put_raw(&w, "plan", plan);
     if (gpus_of(task)->set != 0)
         write_gpus(&w, task);
     jw_key(&w, "checkpoint");

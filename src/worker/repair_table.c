@@ -212,13 +212,10 @@ static status make_parent(const struct repair *repair, struct diag *diag, const 
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, current->json, summary);
-    jw_key(&w, "summary");
-    jw_object(&w);
+    jw_put_object(&w, "summary");
     (void)jw_members(&w, current->summary, totals);
-    for (size_t i = 0; i < COUNTOF(values); i++) {
-        jw_key(&w, totals[i]);
-        jw_str(&w, arena_printf(repair->task->arena, "%" PRId64, values[i]));
-    }
+    for (size_t i = 0; i < COUNTOF(values); i++)
+        jw_put_str(&w, totals[i], arena_printf(repair->task->arena, "%" PRId64, values[i]));
     jw_end(&w);
     jw_end(&w);
     return delta_parse_buf(&text, diag, out);

@@ -101,10 +101,8 @@ static void write_result(const struct job *job, const struct totals *totals)
     buf_clear(&job->task->result);
     json_writer_init(&w, &job->task->result);
     jw_object(&w);
-    for (size_t i = 0; i < COUNTOF(rows); i++) {
-        jw_key(&w, rows[i].key);
-        jw_u64(&w, rows[i].value);
-    }
+    for (size_t i = 0; i < COUNTOF(rows); i++)
+        jw_put_u64(&w, rows[i].key, rows[i].value);
     jw_end(&w);
 }
 

@@ -73,8 +73,7 @@ static status leave_out(struct buf *schema, struct diag *diag, struct json_write
         return FAIL(diag, NOMEM, "no memory for the columns of a table");
     buf_init(schema, arena, SIZE_MAX);
     buf_str(schema, STR("{\"type\":\"struct\",\"fields\":["));
-    jw_key(w, "left-out");
-    jw_array(w);
+    jw_put_array(w, "left-out");
     for (struct json_iter iter = json_iter(json_get(whole, "fields"));
          json_next(&iter, NULL, &field);) {
         size_t same = 0;
@@ -104,10 +103,8 @@ static status show_files(struct compact_job *job, uint64_t left, struct diag *di
     TRY(compact_snapshot_read(job, NULL, job->task->arena, diag));
     TRY(table_write_stored_schema(job->table.metadata, diag, &schema));
     TRY(leave_out(&schema, diag, w));
-    jw_key(w, "table-uuid");
-    jw_str(w, job->table.metadata->uuid);
-    jw_key(w, "rows");
-    jw_array(w);
+    jw_put_str(w, "table-uuid", job->table.metadata->uuid);
+    jw_put_array(w, "rows");
     for (size_t at; left > 0 && (at = take_smallest(snapshot)) < snapshot->file_count; read++) {
         bytes += u64_min(snapshot->files[at].size_bytes, FETCHED_BYTES_MAX + 1);
         if (bytes > FETCHED_BYTES_MAX)
@@ -119,8 +116,7 @@ static status show_files(struct compact_job *job, uint64_t left, struct diag *di
         return FAIL(diag, UNSUPPORTED,
                     "none of the table's first %d files is a Parquet file of at most 1 GiB",
                     FILES_MAX);
-    jw_key(w, "more");
-    jw_bool(w, left == 0 || read < snapshot->file_count || read == FILES_MAX);
+    jw_put_bool(w, "more", left == 0 || read < snapshot->file_count || read == FILES_MAX);
     return OK;
 }
 

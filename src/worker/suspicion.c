@@ -29,21 +29,15 @@ void suspicion_ask(struct remote *remote, const struct remote_table *table, stru
     buf_init(&body, &arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "kind");
-    jw_cstr(&w, "verify-table");
-    jw_key(&w, "queue");
-    jw_str(&w, queue);
-    jw_key(&w, "input");
-    jw_object(&w);
-    jw_key(&w, "warehouse");
-    jw_str(&w, table->warehouse);
+    jw_put_cstr(&w, "kind", "verify-table");
+    jw_put_str(&w, "queue", queue);
+    jw_put_object(&w, "input");
+    jw_put_str(&w, "warehouse", table->warehouse);
     catalog_ident_write(&w, &ident, "table");
     jw_end(&w);
     struct str unique = arena_printf(&arena, "suspicion:%016" PRIx64, str_hash(buf_view(&body)));
-    if (!is_after_change && unique.data != NULL) {
-        jw_key(&w, "unique");
-        jw_str(&w, unique);
-    }
+    if (!is_after_change && unique.data != NULL)
+        jw_put_str(&w, "unique", unique);
     jw_end(&w);
     if (is_ok(buf_finish(&body, "a task", &ignored)))
         (void)is_ok(remote_manage(remote, "POST", STR("/tasks"), buf_view(&body), &arena, &ignored,

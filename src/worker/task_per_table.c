@@ -56,12 +56,9 @@ static void put_input(struct task_batch *batch, const struct catalog_ident *tabl
 
 static void put_whole(struct task_batch *batch)
 {
-    jw_key(&batch->w, "parts-of");
-    jw_object(&batch->w);
-    jw_key(&batch->w, "id");
-    jw_u64(&batch->w, batch->task->fence.task);
-    jw_key(&batch->w, "fence");
-    jw_u64(&batch->w, batch->task->fence.fence);
+    jw_put_object(&batch->w, "parts-of");
+    jw_put_u64(&batch->w, "id", batch->task->fence.task);
+    jw_put_u64(&batch->w, "fence", batch->task->fence.fence);
     jw_end(&batch->w);
 }
 
@@ -78,24 +75,22 @@ static status add_table(void *context, const struct json *item, struct diag *dia
         json_writer_init(&batch->w, &batch->body);
         jw_object(&batch->w);
         put_whole(batch);
-        jw_key(&batch->w, "tasks");
-        jw_array(&batch->w);
+        jw_put_array(&batch->w, "tasks");
     }
     jw_object(&batch->w);
     for (size_t i = 0; i < COUNTOF(members); i++) {
         const struct json *value = json_get(batch->like, members[i]);
         if (value == NULL)
             continue;
-        jw_key(&batch->w, members[i]);
-        jw_value(&batch->w, value);
+        jw_put_value(&batch->w, members[i], value);
     }
     jw_key(&batch->w, "input");
     size_t begin = batch->body.size;
     put_input(batch, &table);
     struct hash128 name = hash128(str_from_pos(buf_view(&batch->body), begin), 0);
-    jw_key(&batch->w, "unique");
-    jw_str(&batch->w, arena_printf(arena, "%.*s:%016" PRIx64 "%016" PRIx64,
-                                   STR_ARG(batch->task->kind), name.high, name.low));
+    jw_put_str(&batch->w, "unique",
+               arena_printf(arena, "%.*s:%016" PRIx64 "%016" PRIx64, STR_ARG(batch->task->kind),
+                            name.high, name.low));
     jw_end(&batch->w);
     return ++batch->count == BATCH ? submit(batch, diag) : OK;
 }

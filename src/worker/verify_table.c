@@ -68,22 +68,15 @@ static void write_result(const struct verify *verify, struct buf *out)
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "table-uuid");
-    jw_str(&w, verify->table.metadata->uuid);
-    for (size_t i = 0; i < COUNTOF(rows); i++) {
-        jw_key(&w, rows[i].key);
-        jw_u64(&w, rows[i].value);
-    }
-    jw_key(&w, "examples");
-    jw_array(&w);
+    jw_put_str(&w, "table-uuid", verify->table.metadata->uuid);
+    for (size_t i = 0; i < COUNTOF(rows); i++)
+        jw_put_u64(&w, rows[i].key, rows[i].value);
+    jw_put_array(&w, "examples");
     for (size_t i = 0; i < u64_min(verify->problem_count, PROBLEMS_SHOWN); i++) {
         jw_object(&w);
-        jw_key(&w, "file");
-        jw_str(&w, verify->problems[i].path);
-        jw_key(&w, "what");
-        jw_str(&w, verify->problems[i].what);
-        jw_key(&w, "needed-by");
-        jw_str(&w, verify->problems[i].needed_by);
+        jw_put_str(&w, "file", verify->problems[i].path);
+        jw_put_str(&w, "what", verify->problems[i].what);
+        jw_put_str(&w, "needed-by", verify->problems[i].needed_by);
         jw_end(&w);
     }
     jw_end(&w);

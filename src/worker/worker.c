@@ -25,34 +25,24 @@ static const uint64_t ms_ns = 1000000;
 static void write_name(struct json_writer *w, const struct worker *worker)
 {
     const struct worker_options *options = &worker->options;
-    jw_key(w, "name");
-    jw_cstr(w, options->name);
-    jw_key(w, "queues");
-    jw_array(w);
+    jw_put_cstr(w, "name", options->name);
+    jw_put_array(w, "queues");
     for (size_t i = 0; i < options->queue_count; i++)
         jw_cstr(w, options->queues[i]);
     jw_end(w);
-    jw_key(w, "capacity");
-    jw_object(w);
-    jw_key(w, "cpu-milli");
-    jw_u64(w, (uint64_t)options->parallel * 1000);
-    jw_key(w, "memory-mib");
-    jw_u64(w, options->memory_bytes / MIB);
-    jw_key(w, "scratch-mib");
-    jw_u64(w, u64_min(options->scratch_bytes / MIB, UINT32_MAX));
-    if (options->gpus != NULL) {
-        jw_key(w, "gpu");
-        jw_u64(w, options->gpus->count);
-    }
+    jw_put_object(w, "capacity");
+    jw_put_u64(w, "cpu-milli", (uint64_t)options->parallel * 1000);
+    jw_put_u64(w, "memory-mib", options->memory_bytes / MIB);
+    jw_put_u64(w, "scratch-mib", u64_min(options->scratch_bytes / MIB, UINT32_MAX));
+    if (options->gpus != NULL)
+        jw_put_u64(w, "gpu", options->gpus->count);
     jw_end(w);
     if (options->gpus != NULL) {
         jw_key(w, "topology");
         gpu_machine_write(w, options->gpus);
     }
-    if (options->labels.size > 0) {
-        jw_key(w, "labels");
-        jw_raw(w, options->labels);
-    }
+    if (options->labels.size > 0)
+        jw_put_raw(w, "labels", options->labels);
 }
 
 static status call(struct worker *worker, struct arena *arena, const char *rest, struct buf *body,
@@ -180,8 +170,7 @@ static void give_back(struct worker *worker, struct arena *arena, struct held ta
 static void write_logs(struct worker *worker, struct json_writer *w,
                        struct log_mark out[WORKER_PARALLEL_MAX])
 {
-    jw_key(w, "logs");
-    jw_array(w);
+    jw_put_array(w, "logs");
     for (size_t i = 0; i < worker->slot_count; i++)
         if (!log_buffer_is_empty(&worker->slots[i].unsent_log))
             out[i] = log_buffer_write(&worker->slots[i].unsent_log, w);
@@ -202,10 +191,8 @@ static status send_heartbeat(struct worker *worker, uint64_t session, bool drain
     buf_init(&body, arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "session");
-    jw_u64(&w, session);
-    jw_key(&w, "draining");
-    jw_bool(&w, draining);
+    jw_put_u64(&w, "session", session);
+    jw_put_bool(&w, "draining", draining);
     write_logs(worker, &w, marks);
     jw_end(&w);
     TRY(call(worker, arena, "/heartbeat", &body, diag, &reply));

@@ -55,10 +55,8 @@ static status report_end(struct worker_slot *slot, const struct ending *end, str
     buf_init(&body, arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "fence");
-    jw_u64(&w, slot->fence);
-    jw_key(&w, "usage");
-    jw_str(&w, spent_text(spender_take(&slot->spender), arena));
+    jw_put_u64(&w, "fence", slot->fence);
+    jw_put_str(&w, "usage", spent_text(spender_take(&slot->spender), arena));
     if (!log_buffer_is_empty(&slot->unsent_log)) {
         jw_key(&w, "log");
         mark = log_buffer_write(&slot->unsent_log, &w);
@@ -68,14 +66,10 @@ static status report_end(struct worker_slot *slot, const struct ending *end, str
         jw_raw(&w, end->result);
     else
         jw_str(&w, str_cut(end->why, ERROR_BYTES_MAX));
-    if (!is_done) {
-        jw_key(&w, "error-class");
-        jw_cstr(&w, end->error_class);
-    }
-    if (end->wait_ms > 0) {
-        jw_key(&w, "retry-after-ms");
-        jw_u64(&w, end->wait_ms);
-    }
+    if (!is_done)
+        jw_put_cstr(&w, "error-class", end->error_class);
+    if (end->wait_ms > 0)
+        jw_put_u64(&w, "retry-after-ms", end->wait_ms);
     jw_end(&w);
     TRY(buf_finish(&body, "a request", diag));
     struct str path =

@@ -51,8 +51,7 @@ static status write_constants(const struct bring *bring, const struct scan_parti
         else
             lake_value_write(part->type, &value, &text);
         (void)snprintf(id, sizeof id, "%d", part->source_id);
-        jw_key(&w, id);
-        jw_raw(&w, buf_view(&text));
+        jw_put_raw(&w, id, buf_view(&text));
     }
     jw_end(&w);
     *out = buf_view(&json);

@@ -8,12 +8,6 @@
 
 enum { MEMORY_SHARE = 16 /* of the task's memory, for the text of the groups */ };
 
-static void write_number(struct json_writer *w, const char *name, uint64_t value)
-{
-    jw_key(w, name);
-    jw_u64(w, value);
-}
-
 void compact_list_table(struct compact_job *job)
 {
     const struct json *snapshot = table_current_json(job->table.metadata);
@@ -30,11 +24,10 @@ static void write_group(struct compact_job *job, const struct compact_group *gro
     const struct scan_partition *last = NULL;
     struct json_writer *w = &job->listing->w;
     jw_object(w);
-    jw_key(w, "spec-id");
-    jw_i64(w, job->rules.changes_spec ? job->rules.output_spec : group->files->spec_id);
-    write_number(w, "outputs", group->outputs);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_i64(w, "spec-id",
+               job->rules.changes_spec ? job->rules.output_spec : group->files->spec_id);
+    jw_put_u64(w, "outputs", group->outputs);
+    jw_put_array(w, "partitions");
     for (size_t i = 0; i < group->file_count; i++) {
         const struct scan_partition *partition = sources[group->files[i].index].partition;
         if (partition != last)
@@ -42,13 +35,11 @@ static void write_group(struct compact_job *job, const struct compact_group *gro
         last = partition;
     }
     jw_end(w);
-    jw_key(w, "files");
-    jw_array(w);
+    jw_put_array(w, "files");
     for (size_t i = 0; i < group->file_count; i++) {
         jw_object(w);
-        jw_key(w, "path");
-        jw_str(w, sources[group->files[i].index].path);
-        write_number(w, "bytes", group->files[i].size_bytes);
+        jw_put_str(w, "path", sources[group->files[i].index].path);
+        jw_put_u64(w, "bytes", group->files[i].size_bytes);
         jw_end(w);
     }
     jw_end(w);

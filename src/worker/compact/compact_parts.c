@@ -43,13 +43,10 @@ static void write_refused(const struct compact_job *job, struct json_writer *w)
 {
     if (job->refused_count == 0)
         return;
-    jw_key(w, "refused");
-    jw_array(w);
+    jw_put_array(w, "refused");
     jw_object(w);
-    jw_key(w, "file");
-    jw_str(w, job->refused->path);
-    jw_key(w, "why");
-    jw_str(w, job->refused->why);
+    jw_put_str(w, "file", job->refused->path);
+    jw_put_str(w, "why", job->refused->why);
     jw_end(w);
     jw_end(w);
 }
@@ -83,16 +80,10 @@ static status save(const struct whole *whole, struct diag *diag)
     jw_object(&w);
     compact_report_write(&report, &w);
     write_refused(job, &w);
-    jw_key(&w, "since-ms");
-    jw_u64(&w, whole->since_ms);
-    jw_key(&w, "failure");
-    jw_str(&w, whole->failure);
-    if (whole->unserved.size > 0) {
-        jw_key(&w, "no-worker");
-        jw_str(&w, whole->unserved);
-    }
-    jw_key(&w, "waits-for");
-    jw_array(&w);
+    jw_put_u64(&w, "since-ms", whole->since_ms);
+    jw_put_str(&w, "failure", whole->failure);
+    jw_put_nonempty(&w, "no-worker", whole->unserved);
+    jw_put_array(&w, "waits-for");
     for (size_t i = whole->done; i < whole->count; i++)
         jw_u64(&w, whole->ids[i]);
     jw_end(&w);

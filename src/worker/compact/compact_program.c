@@ -18,23 +18,16 @@
 #include "base/property.h"
 #include "worker/compact/compact_internal.h"
 
-static void write_number(struct json_writer *w, const char *name, uint64_t value)
-{
-    jw_key(w, name);
-    jw_u64(w, value);
-}
-
 static void write_table(const struct compact_job *job, struct json_writer *w)
 {
-    jw_key(w, "table");
-    jw_object(w);
+    jw_put_object(w, "table");
     jw_key(w, "snapshot-id");
     if (job->listing->snapshot_id == -1)
         jw_null(w);
     else
         jw_i64(w, job->listing->snapshot_id);
-    write_number(w, "data-files", job->report.data_files);
-    write_number(w, "bytes", job->listing->table_bytes);
+    jw_put_u64(w, "data-files", job->report.data_files);
+    jw_put_u64(w, "bytes", job->listing->table_bytes);
     jw_end(w);
 }
 
@@ -46,18 +39,16 @@ static status write_plan(struct worker_task *task, struct compact_listing *listi
     TRY(compact_job_init(&job, task, diag));
     job.listing = listing;
     jw_object(w);
-    jw_key(w, "groups");
-    jw_array(w);
+    jw_put_array(w, "groups");
     TRY(compact_job_run(&job, diag));
     compact_list_end(listing);
     jw_end(w);
     write_table(&job, w);
-    write_number(w, "target-file-size-bytes", job.rules.target_bytes);
-    write_number(w, "max-file-size-bytes", job.rules.max_bytes);
-    write_number(w, "max-file-group-size-bytes", job.rules.group_bytes_max);
+    jw_put_u64(w, "target-file-size-bytes", job.rules.target_bytes);
+    jw_put_u64(w, "max-file-size-bytes", job.rules.max_bytes);
+    jw_put_u64(w, "max-file-group-size-bytes", job.rules.group_bytes_max);
     TRY(buf_finish(&task->result, "the plan of a compaction", diag));
-    jw_key(w, "result");
-    jw_raw(w, buf_view(&task->result));
+    jw_put_raw(w, "result", buf_view(&task->result));
     jw_end(w);
     return buf_finish(&listing->text, "the plan of a compaction", diag);
 }
@@ -78,10 +69,9 @@ static status plan_or_error(struct worker_task *task, struct compact_listing *li
     buf_init(&listing->text, task->arena, SIZE_MAX);
     json_writer_init(w, &listing->text);
     jw_object(w);
-    jw_key(w, "error");
-    jw_cstr(w, diag_message(&why, planned.code));
-    jw_key(w, "is-lasting");
-    jw_bool(w, class == CLASS_INVALID || class == CLASS_NOT_FOUND || class == CLASS_DENIED);
+    jw_put_cstr(w, "error", diag_message(&why, planned.code));
+    jw_put_bool(w, "is-lasting",
+                class == CLASS_INVALID || class == CLASS_NOT_FOUND || class == CLASS_DENIED);
     jw_end(w);
     return buf_finish(&listing->text, "the plan of a compaction", diag);
 }
@@ -114,7 +104,7 @@ static status sweep(struct worker_task *task, const struct compact_listing *list
     json_writer_init(&w, &task->result);
     jw_object(&w);
     (void)jw_members(&w, result, replaced);
-    write_number(&w, "removed-delete-files", removed + job.report.removed_delete_files);
+    jw_put_u64(&w, "removed-delete-files", removed + job.report.removed_delete_files);
     jw_end(&w);
     return OK;
 }

@@ -47,16 +47,11 @@ static void set(struct compact_report *report, size_t number, uint64_t value)
 
 void compact_report_write(const struct compact_report *report, struct json_writer *w)
 {
-    for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        jw_key(w, numbers[i].name);
-        jw_u64(w, get(report, i));
-    }
-    jw_key(w, "left");
-    jw_object(w);
-    for (size_t i = 0; i < COMPACT_LEFT_COUNT; i++) {
-        jw_key(w, compact_left_name((enum compact_left)i));
-        jw_u64(w, report->left[i]);
-    }
+    for (size_t i = 0; i < COUNTOF(numbers); i++)
+        jw_put_u64(w, numbers[i].name, get(report, i));
+    jw_put_object(w, "left");
+    for (size_t i = 0; i < COMPACT_LEFT_COUNT; i++)
+        jw_put_u64(w, compact_left_name((enum compact_left)i), report->left[i]);
     jw_end(w);
 }
 
@@ -88,18 +83,15 @@ static void write_refused(const struct compact_job *job, struct json_writer *w)
 {
     if (job->refused_count == 0)
         return;
-    jw_key(w, "reason");
-    jw_str(w, arena_printf(job->task->arena, "%.*s: %.*s", STR_ARG(job->refused->path),
-                           STR_ARG(job->refused->why)));
-    jw_key(w, "refused");
-    jw_array(w);
+    jw_put_str(w, "reason",
+               arena_printf(job->task->arena, "%.*s: %.*s", STR_ARG(job->refused->path),
+                            STR_ARG(job->refused->why)));
+    jw_put_array(w, "refused");
     for (size_t i = 0;
          i < job->refused_count && i < COMPACT_REFUSED_SHOWN && w->buf->size < REFUSED_BYTES; i++) {
         jw_object(w);
-        jw_key(w, "file");
-        jw_str(w, job->refused[i].path);
-        jw_key(w, "why");
-        jw_str(w, job->refused[i].why);
+        jw_put_str(w, "file", job->refused[i].path);
+        jw_put_str(w, "why", job->refused[i].why);
         jw_end(w);
     }
     jw_end(w);

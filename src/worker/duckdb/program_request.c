@@ -122,8 +122,7 @@ static status add_positions(struct request *request, size_t number, struct arena
     struct env_file *file = NULL;
     if (path.data == NULL)
         return exhausted(job);
-    jw_key(&request->w, "drop");
-    jw_str(&request->w, path);
+    jw_put_str(&request->w, "drop", path);
     TRY(request->env->ops->file_open(request->env, path.data, ENV_OPEN_CREATE | ENV_OPEN_WRITE,
                                      job->diag, &file));
     status result = write_positions(request, job->inputs.sources[number].dropped,
@@ -133,12 +132,6 @@ static status add_positions(struct request *request, size_t number, struct arena
 }
 
 /* --- the request --- */
-
-static void write_number(struct json_writer *w, const char *key, uint64_t number)
-{
-    jw_key(w, key);
-    jw_u64(w, number);
-}
 
 static status add_input(struct request *request, size_t number, struct arena *arena)
 {
@@ -153,9 +146,8 @@ static status add_input(struct request *request, size_t number, struct arena *ar
     TRY(ready ? copy_file(request, own.data, path.data)
               : convert_file(request, number, path, arena));
     jw_object(&request->w);
-    jw_key(&request->w, "path");
-    jw_str(&request->w, path);
-    write_number(&request->w, "rows", file->rows);
+    jw_put_str(&request->w, "path", path);
+    jw_put_u64(&request->w, "rows", file->rows);
     if (job->inputs.sources[number].dropped != NULL)
         TRY(add_positions(request, number, arena));
     jw_end(&request->w);
@@ -166,16 +158,13 @@ static void write_order(struct request *request)
 {
     const struct program_work *work = request->work;
     const struct order_key own = {.column = (ptrdiff_t)scan_identity(&request->job->scan)};
-    jw_key(&request->w, "order");
-    jw_array(&request->w);
+    jw_put_array(&request->w, "order");
     for (size_t i = 0; i < (work->has_key_column ? 1 : work->key_count); i++) {
         const struct order_key *key = work->has_key_column ? &own : &work->keys[i];
         jw_object(&request->w);
-        write_number(&request->w, "column", (uint64_t)key->column);
-        jw_key(&request->w, "descending");
-        jw_bool(&request->w, key->is_descending);
-        jw_key(&request->w, "nulls-last");
-        jw_bool(&request->w, key->has_nulls_last);
+        jw_put_u64(&request->w, "column", (uint64_t)key->column);
+        jw_put_bool(&request->w, "descending", key->is_descending);
+        jw_put_bool(&request->w, "nulls-last", key->has_nulls_last);
         jw_end(&request->w);
     }
     jw_end(&request->w);
@@ -184,16 +173,14 @@ static void write_order(struct request *request)
 static void write_options(struct request *request)
 {
     const struct rewrite_job *job = request->job;
-    write_number(&request->w, "columns", scan_identity(&job->scan));
-    jw_key(&request->w, "folder");
-    jw_str(&request->w, request->work->folder);
-    jw_key(&request->w, "codec");
-    jw_str(&request->w, job->codec);
+    jw_put_u64(&request->w, "columns", scan_identity(&job->scan));
+    jw_put_str(&request->w, "folder", request->work->folder);
+    jw_put_str(&request->w, "codec", job->codec);
     if (job->rewrite->codec_level > 0)
-        write_number(&request->w, "codec-level", (uint64_t)job->rewrite->codec_level);
-    write_number(&request->w, "row-group-rows", job->row_group_rows);
+        jw_put_u64(&request->w, "codec-level", (uint64_t)job->rewrite->codec_level);
+    jw_put_u64(&request->w, "row-group-rows", job->row_group_rows);
     if (job->page_bytes > 0)
-        write_number(&request->w, "page-bytes", job->page_bytes);
+        jw_put_u64(&request->w, "page-bytes", job->page_bytes);
 }
 
 status program_request_make(struct program_work *work, struct str *out)
@@ -211,8 +198,7 @@ status program_request_make(struct program_work *work, struct str *out)
     buf_init(&text, job->arena, SIZE_MAX);
     json_writer_init(&request.w, &text);
     jw_object(&request.w);
-    jw_key(&request.w, "inputs");
-    jw_array(&request.w);
+    jw_put_array(&request.w, "inputs");
     arena_init(&arena, allocator_heap(), job->engine->memory_bytes);
     for (size_t i = 0; i < job->inputs.files.count && is_ok(result); i++, arena_reset(&arena))
         result = add_input(&request, i, &arena);

@@ -27,19 +27,15 @@ static void write_field(const struct schema_field *field, struct json_writer *js
 {
     const struct json *initial = json_get(field->json, "initial-default");
     jw_object(json);
-    jw_key(json, "id");
-    jw_i64(json, field->id);
-    jw_key(json, "name");
-    jw_str(json, field->name);
+    jw_put_i64(json, "id", field->id);
+    jw_put_str(json, "name", field->name);
     jw_key(json, "type");
     if (is_collection(field))
         jw_value(json, json_get(field->json, "type"));
     else
         jw_str(json, field->type == SCHEMA_FIXED ? STR("binary") : field->type_text);
-    if (initial != NULL) {
-        jw_key(json, "initial-default");
-        jw_value(json, initial);
-    }
+    if (initial != NULL)
+        jw_put_value(json, "initial-default", initial);
     jw_end(json);
 }
 
@@ -51,8 +47,7 @@ static status write_schema(struct reading *reading, struct arena *arena, struct 
     buf_init(&text, arena, SQL_BYTES_MAX);
     json_writer_init(&json, &text);
     jw_object(&json);
-    jw_key(&json, "fields");
-    jw_array(&json);
+    jw_put_array(&json, "fields");
     for (size_t i = 0; i < read->column_count; i++) {
         const struct schema_field *field = read->columns[i];
         reading->types[i] =

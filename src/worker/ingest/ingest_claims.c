@@ -63,46 +63,28 @@ uint64_t ingest__claimed_shape(const struct ingest *ingest, const struct ingest_
 
 void ingest__claims_write(const struct ingest *ingest, struct json_writer *w)
 {
-    jw_key(w, "tables");
-    jw_object(w);
+    jw_put_object(w, "tables");
     for (size_t i = 0; i < ingest->sink_count; i++) {
         const struct ingest_sink *sink = ingest->sinks[i];
         if (sink->changes == 0 || sink->is_rejected)
             continue;
         jw_key_str(w, sink->name);
         jw_object(w);
-        if (sink->source.size > 0) {
-            jw_key(w, "source");
-            jw_str(w, sink->source);
-        }
-        if (sink->told_key != NULL) {
-            jw_key(w, "key");
-            jw_value(w, sink->told_key);
-        }
-        if (sink->columns.shape != 0) {
-            jw_key(w, "event-shape");
-            jw_u64(w, sink->columns.shape);
-        }
-        if (sink->empties) {
-            jw_key(w, "emptied");
-            jw_bool(w, true);
-        }
-        if (sink->columns.unfilled.size > 0) {
-            jw_key(w, "unfilled");
-            jw_str(w, buf_view(&sink->columns.unfilled));
-        }
-        if (sink->columns.why.size > 0) {
-            jw_key(w, "why");
-            jw_str(w, buf_view(&sink->columns.why));
-        }
-        if (sink->warned != 0) {
-            jw_key(w, "warned");
-            jw_u64(w, sink->warned);
-        }
-        if (sink->key_test != 0) {
-            jw_key(w, "key-test");
-            jw_u64(w, sink->key_test);
-        }
+        jw_put_nonempty(w, "source", sink->source);
+        if (sink->told_key != NULL)
+            jw_put_value(w, "key", sink->told_key);
+        if (sink->columns.shape != 0)
+            jw_put_u64(w, "event-shape", sink->columns.shape);
+        if (sink->empties)
+            jw_put_bool(w, "emptied", true);
+        if (sink->columns.unfilled.size > 0)
+            jw_put_str(w, "unfilled", buf_view(&sink->columns.unfilled));
+        if (sink->columns.why.size > 0)
+            jw_put_str(w, "why", buf_view(&sink->columns.why));
+        if (sink->warned != 0)
+            jw_put_u64(w, "warned", sink->warned);
+        if (sink->key_test != 0)
+            jw_put_u64(w, "key-test", sink->key_test);
         jw_end(w);
     }
     jw_end(w);

@@ -151,8 +151,7 @@ static void write_identifiers(const struct schema *schema, const struct json *ke
     }
     if (count == 0)
         return;
-    jw_key(w, "identifier-field-ids");
-    jw_array(w);
+    jw_put_array(w, "identifier-field-ids");
     for (size_t i = 0; i < count; i++)
         jw_i64(w, ids[i]);
     jw_end(w);
@@ -181,8 +180,7 @@ static status settle_identifiers(struct attempt *a, struct change *change)
     jw_object(&w);
     (void)jw_members(&w, now->schema_json, replaced);
     write_identifiers(now->schema, sink->told_key, &w);
-    jw_key(&w, "schema-id");
-    jw_i64(&w, grows ? schema_id(now->schema) : now->highest_schema_id + 1);
+    jw_put_i64(&w, "schema-id", grows ? schema_id(now->schema) : now->highest_schema_id + 1);
     jw_end(&w);
     TRY(buf_finish(&text, "a schema", a->diag));
     TRY(json_parse(a->arena, buf_view(&text), &limits, a->diag, &schema));
@@ -349,10 +347,8 @@ static void write_items(struct json_writer *w, const struct json *array)
 static void require(struct json_writer *w, const char *type, const char *key, int32_t value)
 {
     jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, type);
-    jw_key(w, key);
-    jw_i64(w, value);
+    jw_put_cstr(w, "type", type);
+    jw_put_i64(w, key, value);
     jw_end(w);
 }
 
@@ -366,15 +362,11 @@ static status write_change(struct attempt *a, const struct change *change, struc
                              &text));
     TRY(json_parse(a->arena, text, &limits, a->diag, &plain));
     jw_object(w);
-    jw_key(w, "identifier");
-    jw_object(w);
-    jw_key(w, "namespace");
-    jw_value(w, a->ingest->definition.namespace);
-    jw_key(w, "name");
-    jw_str(w, change->sink->name);
+    jw_put_object(w, "identifier");
+    jw_put_value(w, "namespace", a->ingest->definition.namespace);
+    jw_put_str(w, "name", change->sink->name);
     jw_end(w);
-    jw_key(w, "requirements");
-    jw_array(w);
+    jw_put_array(w, "requirements");
     write_items(w, json_get(plain, "requirements"));
     if (change->schema.size > 0) {
         require(w, "assert-current-schema-id", "current-schema-id", schema_id(before->schema));
@@ -382,14 +374,11 @@ static status write_change(struct attempt *a, const struct change *change, struc
                 before->last_column_id);
     }
     jw_end(w);
-    jw_key(w, "updates");
-    jw_array(w);
+    jw_put_array(w, "updates");
     if (change->schema.size > 0) {
         jw_object(w);
-        jw_key(w, "action");
-        jw_cstr(w, "add-schema");
-        jw_key(w, "schema");
-        jw_raw(w, change->schema);
+        jw_put_cstr(w, "action", "add-schema");
+        jw_put_raw(w, "schema", change->schema);
         jw_end(w);
         jw_raw(w, STR("{\"action\":\"set-current-schema\",\"schema-id\":-1}"));
     }
@@ -411,8 +400,7 @@ static status try_once(struct attempt *a, bool *out_may_be_made)
     buf_init(&body, a->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "table-changes");
-    jw_array(&w);
+    jw_put_array(&w, "table-changes");
     for (size_t i = 0; i < ingest->sink_count; i++) {
         if (ingest->sinks[i]->changes == 0 && !removes_files(ingest, ingest->sinks[i]))
             continue;

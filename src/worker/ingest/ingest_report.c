@@ -9,29 +9,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void write_i64(struct json_writer *w, const char *key, int64_t value)
-{
-    jw_key(w, key);
-    jw_i64(w, value);
-}
-
-static void write_u64(struct json_writer *w, const char *key, uint64_t value)
-{
-    jw_key(w, key);
-    jw_u64(w, value);
-}
-
-static void write_text(struct json_writer *w, const char *key, struct str text)
-{
-    jw_key(w, key);
-    jw_str(w, text);
-}
-
 static void begin_partition(struct json_writer *w, const struct ingest_partition *partition)
 {
     jw_object(w);
-    write_text(w, "topic", partition->topic->name);
-    write_i64(w, "partition", partition->number);
+    jw_put_str(w, "topic", partition->topic->name);
+    jw_put_i64(w, "partition", partition->number);
 }
 
 /* --- positions: an offset, and with Pulsar the text "LEDGER:ENTRY:INDEX" --- */
@@ -40,12 +22,12 @@ static void write_position(struct json_writer *w, const char *key, const char *t
                            const struct source_position *position)
 {
     char text[STREAMS_POSITION_MAX + 1];
-    write_i64(w, key, position->offset);
+    jw_put_i64(w, key, position->offset);
     if (position->kind != SOURCE_BY_ENTRY || text_key == NULL)
         return;
     (void)snprintf(text, sizeof(text), "%" PRId64 ":%" PRId64 ":%" PRId32, position->ledger,
                    position->entry, position->index);
-    write_text(w, text_key, str_from(text));
+    jw_put_str(w, text_key, str_from(text));
 }
 
 static status read_position(const struct ingest *ingest, const struct json *item, struct diag *diag,
@@ -86,7 +68,7 @@ static void write_mark(struct json_writer *w, const struct ingest_partition *par
         size += snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, mark->topic_id);
     if (schemas_id != 0)
         (void)snprintf(text + size, sizeof(text) - (size_t)size, ":%" PRIu64, schemas_id);
-    write_text(w, "mark", str_from(text));
+    jw_put_str(w, "mark", str_from(text));
 }
 
 static struct ingest_mark read_mark(const struct json *given)
@@ -109,22 +91,20 @@ static void write_missing(const struct ingest *ingest, struct json_writer *w)
 {
     if (!ingest->missing.is_counted)
         return;
-    jw_key(w, "missing");
-    jw_object(w);
-    write_u64(w, "changes", ingest->missing.changes);
-    write_i64(w, "snapshot", ingest->missing.snapshot);
+    jw_put_object(w, "missing");
+    jw_put_u64(w, "changes", ingest->missing.changes);
+    jw_put_i64(w, "snapshot", ingest->missing.snapshot);
     jw_end(w);
 }
 
 static void write_reasons(const struct streams_reasons *reasons, struct json_writer *w)
 {
-    jw_key(w, "reasons");
-    jw_array(w);
+    jw_put_array(w, "reasons");
     for (size_t i = 0; i < reasons->count; i++) {
         jw_object(w);
-        write_u64(w, "kind", reasons->items[i].kind);
-        write_u64(w, "count", reasons->items[i].count);
-        write_text(w, "text", reasons->items[i].text);
+        jw_put_u64(w, "kind", reasons->items[i].kind);
+        jw_put_u64(w, "count", reasons->items[i].count);
+        jw_put_str(w, "text", reasons->items[i].text);
         jw_end(w);
     }
     jw_end(w);
@@ -137,9 +117,8 @@ void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
     struct ingest_iter iter = {0};
     const struct ingest_partition *partition;
     jw_object(w);
-    write_text(w, "name", ingest->definition.name);
-    jw_key(w, "offsets");
-    jw_array(w);
+    jw_put_str(w, "name", ingest->definition.name);
+    jw_put_array(w, "offsets");
     while ((partition = ingest__next(ingest, &iter)) != NULL) {
         if (!ingest__has_moved(partition))
             continue;
@@ -148,21 +127,21 @@ void ingest__write_offsets(const struct ingest *ingest, struct json_writer *w)
         write_position(w, "next", "position", &partition->position);
         write_mark(w, partition);
         if (partition->last_ms > 0)
-            write_i64(w, "timestamp-ms", partition->last_ms);
-        write_u64(w, "bytes", partition->bytes);
+            jw_put_i64(w, "timestamp-ms", partition->last_ms);
+        jw_put_u64(w, "bytes", partition->bytes);
         jw_end(w);
     }
     jw_end(w);
-    write_u64(w, "messages", ingest->counts.messages);
-    write_u64(w, "rows", ingest->counts.rows);
-    write_u64(w, "rejected", ingest->counts.rejected);
+    jw_put_u64(w, "messages", ingest->counts.messages);
+    jw_put_u64(w, "rows", ingest->counts.rows);
+    jw_put_u64(w, "rejected", ingest->counts.rejected);
     write_reasons(&ingest->counts.reasons, w);
     write_missing(ingest, w);
     ingest__claims_write(ingest, w);
     if (ingest->counts.oldest_ms > 0)
-        write_i64(w, "oldest-ms", ingest->counts.oldest_ms);
+        jw_put_i64(w, "oldest-ms", ingest->counts.oldest_ms);
     if (ingest->replay.ends != 0)
-        write_u64(w, "replayed", ingest->replay.ends);
+        jw_put_u64(w, "replayed", ingest->replay.ends);
     jw_end(w);
 }
 
@@ -173,10 +152,8 @@ static void write_survey(const struct ingest *ingest, struct json_writer *w)
     bool needs_time = ingest->definition.start == PIPELINE_AT_TIME;
     struct ingest_iter iter = {0};
     const struct ingest_partition *p;
-    if (ingest->cluster_id.size > 0)
-        write_text(w, "cluster-id", ingest->cluster_id);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_nonempty(w, "cluster-id", ingest->cluster_id);
+    jw_put_array(w, "partitions");
     while ((p = ingest__next(ingest, &iter)) != NULL) {
         bool has_time = needs_time && !p->is_known;
         if (!source_is_position(&p->first) || !source_is_position(&p->end) ||
@@ -211,14 +188,13 @@ static bool is_gone(const struct ingest_topic *topic)
 
 static void write_gone(const struct ingest *ingest, struct json_writer *w)
 {
-    jw_key(w, "gone");
-    jw_array(w);
+    jw_put_array(w, "gone");
     for (size_t i = 0; i < INGEST_TOPIC_COUNT(ingest); i++) {
         const struct ingest_topic *topic = INGEST_TOPICS(ingest)[i];
         if (!is_gone(topic))
             continue;
         jw_object(w);
-        write_text(w, "topic", topic->name);
+        jw_put_str(w, "topic", topic->name);
         jw_end(w);
     }
     jw_end(w);
@@ -237,15 +213,13 @@ static void write_question(const struct ingest_partition *changed, struct json_w
                        "`earliest` would read its older messages with the new ones, which may put "
                        "values into wrong columns",
                        changed->topic->name.data);
-    jw_key(w, "question");
-    jw_object(w);
-    write_text(w, "kind", STR("topic-changed"));
-    write_text(w, "topic", changed->topic->name);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_object(w, "question");
+    jw_put_str(w, "kind", STR("topic-changed"));
+    jw_put_str(w, "topic", changed->topic->name);
+    jw_put_array(w, "partitions");
     jw_i64(w, changed->number);
     jw_end(w);
-    write_text(w, "text", str_from(text));
+    jw_put_str(w, "text", str_from(text));
     jw_end(w);
 }
 
@@ -333,21 +307,18 @@ static status send_report(struct ingest *ingest, bool has_surveyed, struct arena
     buf_init(&body, &ingest->step, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    write_u64(&w, "task", ingest->task->fence.task);
-    write_u64(&w, "fence", ingest->task->fence.fence);
-    if (arena == ingest->arena) {
-        jw_key(&w, "wants-definition");
-        jw_bool(&w, true);
-    }
+    jw_put_u64(&w, "task", ingest->task->fence.task);
+    jw_put_u64(&w, "fence", ingest->task->fence.fence);
+    if (arena == ingest->arena)
+        jw_put_bool(&w, "wants-definition", true);
     if (has_surveyed)
         write_survey(ingest, &w);
     if (ingest->definition.topic_pattern.size > 0)
         write_gone(ingest, &w);
     if (ingest->problem[0] != '\0') {
-        write_text(&w, "problem", str_cut(str_from(ingest->problem), INGEST_PROBLEM_MAX - 8));
+        jw_put_str(&w, "problem", str_cut(str_from(ingest->problem), INGEST_PROBLEM_MAX - 8));
     } else if (!is_well(ingest)) {
-        jw_key(&w, "keeps-problem");
-        jw_bool(&w, true);
+        jw_put_bool(&w, "keeps-problem", true);
     }
     write_missing(ingest, &w);
     if (ingest->changed != NULL)

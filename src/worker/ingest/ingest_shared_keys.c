@@ -163,10 +163,8 @@ void ingest__shared_write_updates(const struct ingest_sink *sink, struct json_wr
     const struct ingest_shared *shared = &sink->shared;
     if (shared->set.size > 0) {
         jw_object(w);
-        jw_key(w, "action");
-        jw_cstr(w, "set-properties");
-        jw_key(w, "updates");
-        jw_object(w);
+        jw_put_cstr(w, "action", "set-properties");
+        jw_put_object(w, "updates");
         for (size_t i = 0; i < BUF_COUNT(shared->set, struct snapshot_property); i++) {
             jw_key_str(w, BUF_ITEMS(shared->set, struct snapshot_property)[i].key);
             jw_str(w, BUF_ITEMS(shared->set, struct snapshot_property)[i].value);
@@ -176,10 +174,8 @@ void ingest__shared_write_updates(const struct ingest_sink *sink, struct json_wr
     }
     if (shared->removed.size > 0) {
         jw_object(w);
-        jw_key(w, "action");
-        jw_cstr(w, "remove-properties");
-        jw_key(w, "removals");
-        jw_array(w);
+        jw_put_cstr(w, "action", "remove-properties");
+        jw_put_array(w, "removals");
         for (size_t i = 0; i < BUF_COUNT(shared->removed, struct snapshot_property); i++)
             jw_str(w, BUF_ITEMS(shared->removed, struct snapshot_property)[i].key);
         jw_end(w);

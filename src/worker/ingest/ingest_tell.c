@@ -11,26 +11,18 @@ enum { ARENA_BYTES = 64 << 20 };
 static void write_question(const struct ingest_question *question, struct str text,
                            struct json_writer *w)
 {
-    jw_key(w, "question");
-    jw_object(w);
-    jw_key(w, "kind");
-    jw_cstr(w, question->kind);
-    jw_key(w, "topic");
-    jw_str(w, question->topic);
-    jw_key(w, "partitions");
-    jw_array(w);
+    jw_put_object(w, "question");
+    jw_put_cstr(w, "kind", question->kind);
+    jw_put_str(w, "topic", question->topic);
+    jw_put_array(w, "partitions");
     jw_i64(w, question->partition);
     jw_end(w);
-    jw_key(w, "offset");
-    jw_i64(w, question->offset);
+    jw_put_i64(w, "offset", question->offset);
     if (question->key != NULL) {
-        jw_key(w, "table");
-        jw_str(w, question->table);
-        jw_key(w, "key");
-        jw_value(w, question->key);
+        jw_put_str(w, "table", question->table);
+        jw_put_value(w, "key", question->key);
     }
-    jw_key(w, "text");
-    jw_str(w, text);
+    jw_put_str(w, "text", text);
     jw_end(w);
 }
 
@@ -46,15 +38,12 @@ static status tell(struct ingest *ingest, const struct ingest_question *question
     buf_init(&body, &arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "task");
-    jw_u64(&w, ingest->task->fence.task);
-    jw_key(&w, "fence");
-    jw_u64(&w, ingest->task->fence.fence);
+    jw_put_u64(&w, "task", ingest->task->fence.task);
+    jw_put_u64(&w, "fence", ingest->task->fence.fence);
     if (question != NULL) {
         write_question(question, text, &w);
     } else {
-        jw_key(&w, "problem");
-        jw_str(&w, text);
+        jw_put_str(&w, "problem", text);
     }
     jw_end(&w);
     status result = buf_finish(&body, "a report", diag);

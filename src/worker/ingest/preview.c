@@ -27,14 +27,10 @@ static status settle(struct preview *p, const struct ingest_message *message, st
         return result;
     if (p->rejected++ < REJECTIONS_SHOWN) {
         jw_object(w);
-        jw_key(w, "topic");
-        jw_str(w, message->topic);
-        jw_key(w, "partition");
-        jw_i64(w, message->partition);
-        jw_key(w, "offset");
-        jw_i64(w, message->offset);
-        jw_key(w, "reason");
-        jw_str(w, ingest__reason(p->diag, &p->ingest->scrap));
+        jw_put_str(w, "topic", message->topic);
+        jw_put_i64(w, "partition", message->partition);
+        jw_put_i64(w, "offset", message->offset);
+        jw_put_str(w, "reason", ingest__reason(p->diag, &p->ingest->scrap));
         jw_end(w);
     }
     diag_reset(p->diag);
@@ -74,15 +70,12 @@ static status imagine_table(struct str request, struct arena *arena, struct diag
     json_writer_init(&w, &text);
     jw_object(&w);
     for (size_t i = 0; i < COUNTOF(lists); i++) {
-        jw_key(&w, lists[i][1]);
-        jw_array(&w);
+        jw_put_array(&w, lists[i][1]);
         jw_value(&w, json_get(asked, lists[i][0]));
         jw_end(&w);
     }
-    jw_key(&w, "format-version");
-    jw_i64(&w, 2);
-    jw_key(&w, "default-spec-id");
-    jw_i64(&w, 0);
+    jw_put_i64(&w, "format-version", 2);
+    jw_put_i64(&w, "default-spec-id", 0);
     (void)jw_members(&w, asked, NULL);
     jw_end(&w);
     TRY(buf_finish(&text, "a table", diag));
@@ -133,8 +126,7 @@ static void write_rows(struct preview *p, struct ingest_sink *sink)
     struct diag why = {.count = 0};
     const struct json *parsed;
     status shown = preview__rows(&sink->made, p->options->scratch, &sink->arena, &why, rows);
-    jw_key(p->w, "first-rows");
-    jw_array(p->w);
+    jw_put_array(p->w, "first-rows");
     /* The engine writes NaN, which is no JSON. Such a row stays a text. */
     for (size_t i = 0; i < PREVIEW_ROWS && rows[i].data != NULL; i++)
         if (is_ok(json_parse(&sink->arena, rows[i], &limits, NULL, &parsed)))
@@ -142,10 +134,8 @@ static void write_rows(struct preview *p, struct ingest_sink *sink)
         else
             jw_str(p->w, rows[i]);
     jw_end(p->w);
-    if (!is_ok(shown)) {
-        jw_key(p->w, "problem");
-        jw_cstr(p->w, diag_message(&why, shown.code));
-    }
+    if (!is_ok(shown))
+        jw_put_cstr(p->w, "problem", diag_message(&why, shown.code));
 }
 
 static void write_table(struct preview *p, struct ingest_sink *sink, uint64_t rows,
@@ -153,19 +143,18 @@ static void write_table(struct preview *p, struct ingest_sink *sink, uint64_t ro
 {
     struct json_writer *w = p->w;
     jw_object(w);
-    jw_key(w, "name");
-    jw_str(w, sink->name);
-    jw_key(w, "change");
-    jw_cstr(w, sink->is_missing ? "created" : sink->made.schema.size > 0 ? "evolved" : "none");
+    jw_put_str(w, "name", sink->name);
+    jw_put_cstr(w, "change",
+                sink->is_missing             ? "created"
+                : sink->made.schema.size > 0 ? "evolved"
+                                             : "none");
     jw_key(w, "schema");
     if (sink->made.schema.size > 0)
         jw_raw(w, sink->made.schema);
     else
         jw_value(w, sink->table.metadata->schema_json);
-    jw_key(w, "rows");
-    jw_u64(w, rows);
-    jw_key(w, "deletes");
-    jw_u64(w, deletes);
+    jw_put_u64(w, "rows", rows);
+    jw_put_u64(w, "deletes", deletes);
     write_rows(p, sink);
     jw_end(w);
 }
@@ -216,20 +205,16 @@ static status run(struct preview *p)
         TRY(settle(p, message, sort_message(p, message)));
     }
     jw_object(p->w);
-    jw_key(p->w, "messages");
-    jw_u64(p->w, count);
-    jw_key(p->w, "tables");
-    jw_array(p->w);
+    jw_put_u64(p->w, "messages", count);
+    jw_put_array(p->w, "tables");
     for (size_t i = 0; i < ingest->sink_count; i++)
         if (ingest->sinks[i]->samples.size > 0)
             TRY(fill_table(p, ingest->sinks[i]));
     jw_end(p->w);
     jw_end(&p->rejections);
     TRY(buf_finish(&rejections, "the rejected messages", p->diag));
-    jw_key(p->w, "rejected");
-    jw_u64(p->w, p->rejected);
-    jw_key(p->w, "first-rejected");
-    jw_raw(p->w, buf_view(&rejections));
+    jw_put_u64(p->w, "rejected", p->rejected);
+    jw_put_raw(p->w, "first-rejected", buf_view(&rejections));
     jw_end(p->w);
     return OK;
 }

@@ -157,18 +157,13 @@ static void write_blob(struct json_writer *w, const struct puffin_blob *blob)
 {
     ASSERT(blob->field_count == 1 && blob->property_count == 1);
     jw_object(w);
-    jw_key(w, "type");
-    jw_str(w, blob->type);
-    jw_key(w, "snapshot-id");
-    jw_i64(w, blob->snapshot_id);
-    jw_key(w, "sequence-number");
-    jw_i64(w, blob->sequence_number);
-    jw_key(w, "fields");
-    jw_array(w);
+    jw_put_str(w, "type", blob->type);
+    jw_put_i64(w, "snapshot-id", blob->snapshot_id);
+    jw_put_i64(w, "sequence-number", blob->sequence_number);
+    jw_put_array(w, "fields");
     jw_i64(w, blob->fields[0]);
     jw_end(w);
-    jw_key(w, "properties");
-    jw_object(w);
+    jw_put_object(w, "properties");
     jw_key_str(w, blob->properties[0].key);
     jw_str(w, blob->properties[0].value);
     jw_end(w);
@@ -178,12 +173,9 @@ static void write_blob(struct json_writer *w, const struct puffin_blob *blob)
 static void write_file(struct json_writer *w, const struct statistics *work, struct str path,
                        size_t size)
 {
-    jw_key(w, "snapshot-id");
-    jw_i64(w, work->job.snapshot.id);
-    jw_key(w, "statistics-path");
-    jw_str(w, path);
-    jw_key(w, "file-size-in-bytes");
-    jw_u64(w, size);
+    jw_put_i64(w, "snapshot-id", work->job.snapshot.id);
+    jw_put_str(w, "statistics-path", path);
+    jw_put_u64(w, "file-size-in-bytes", size);
 }
 
 /* *out_end: where the sketch's blob ends. */
@@ -233,15 +225,11 @@ static status write_sketches(struct statistics *work, struct diag *diag, struct 
     ASSERT(end > 0 && end < file.size);
     TRY(put(work, "statistics", "puffin", file, diag, &work->path));
     jw_object(w);
-    jw_key(w, "action");
-    jw_cstr(w, "set-statistics");
-    jw_key(w, "statistics");
-    jw_object(w);
+    jw_put_cstr(w, "action", "set-statistics");
+    jw_put_object(w, "statistics");
     write_file(w, work, work->path, file.size);
-    jw_key(w, "file-footer-size-in-bytes");
-    jw_u64(w, file.size - end);
-    jw_key(w, "blob-metadata");
-    jw_raw(w, buf_view(&described));
+    jw_put_u64(w, "file-footer-size-in-bytes", file.size - end);
+    jw_put_raw(w, "blob-metadata", buf_view(&described));
     jw_end(w);
     jw_end(w);
     return OK;
@@ -255,10 +243,8 @@ static status write_partitions(struct statistics *work, struct diag *diag, struc
         return OK;
     TRY(put(work, "partition-stats", "avro", file, diag, &work->partition_path));
     jw_object(w);
-    jw_key(w, "action");
-    jw_cstr(w, "set-partition-statistics");
-    jw_key(w, "partition-statistics");
-    jw_object(w);
+    jw_put_cstr(w, "action", "set-partition-statistics");
+    jw_put_object(w, "partition-statistics");
     write_file(w, work, work->partition_path, file.size);
     jw_end(w);
     jw_end(w);
@@ -269,14 +255,11 @@ static status write_partitions(struct statistics *work, struct diag *diag, struc
 
 static void write_columns(struct statistics *work, struct json_writer *w)
 {
-    jw_key(w, "columns");
-    jw_array(w);
+    jw_put_array(w, "columns");
     for (size_t i = 0; i < work->column_count; i++) {
         jw_object(w);
-        jw_key(w, "name");
-        jw_str(w, work->columns[i].name);
-        jw_key(w, "distinct-values");
-        jw_u64(w, theta_estimate(&work->sketches[i]));
+        jw_put_str(w, "name", work->columns[i].name);
+        jw_put_u64(w, "distinct-values", theta_estimate(&work->sketches[i]));
         jw_end(w);
     }
     jw_end(w);
@@ -294,24 +277,16 @@ static void write_result(struct statistics *work, bool dry_run)
     buf_clear(&work->job.task->result);
     json_writer_init(&w, &work->job.task->result);
     jw_object(&w);
-    for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        jw_key(&w, numbers[i].name);
-        jw_u64(&w, numbers[i].value);
-    }
-    if (work->reason.data != NULL) {
-        jw_key(&w, "reason");
-        jw_str(&w, work->reason);
-    }
+    for (size_t i = 0; i < COUNTOF(numbers); i++)
+        jw_put_u64(&w, numbers[i].name, numbers[i].value);
+    if (work->reason.data != NULL)
+        jw_put_str(&w, "reason", work->reason);
     if (!dry_run)
         write_columns(work, &w);
-    if (work->path.data != NULL) {
-        jw_key(&w, "statistics-path");
-        jw_str(&w, work->path);
-    }
-    if (work->partition_path.data != NULL) {
-        jw_key(&w, "partition-statistics-path");
-        jw_str(&w, work->partition_path);
-    }
+    if (work->path.data != NULL)
+        jw_put_str(&w, "statistics-path", work->path);
+    if (work->partition_path.data != NULL)
+        jw_put_str(&w, "partition-statistics-path", work->partition_path);
     jw_end(&w);
 }
 
@@ -324,17 +299,13 @@ static status commit(struct statistics *work, struct diag *diag)
     buf_init(&body, task->arena, BODY_BYTES_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "requirements");
-    jw_array(&w);
+    jw_put_array(&w, "requirements");
     jw_object(&w);
-    jw_key(&w, "type");
-    jw_cstr(&w, "assert-table-uuid");
-    jw_key(&w, "uuid");
-    jw_str(&w, work->job.table.metadata->uuid);
+    jw_put_cstr(&w, "type", "assert-table-uuid");
+    jw_put_str(&w, "uuid", work->job.table.metadata->uuid);
     jw_end(&w);
     jw_end(&w);
-    jw_key(&w, "updates");
-    jw_array(&w);
+    jw_put_array(&w, "updates");
     if (work->column_count > 0)
         TRY(write_sketches(work, diag, &w));
     TRY(write_partitions(work, diag, &w));

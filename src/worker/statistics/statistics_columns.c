@@ -104,12 +104,9 @@ static status write_schema(struct statistics *work, struct diag *diag)
     buf_init(&json, work->job.task->arena, SCHEMA_BYTES_MAX);
     json_writer_init(&w, &json);
     jw_object(&w);
-    jw_key(&w, "type");
-    jw_cstr(&w, "struct");
-    jw_key(&w, "schema-id");
-    jw_i64(&w, 0);
-    jw_key(&w, "fields");
-    jw_array(&w);
+    jw_put_cstr(&w, "type", "struct");
+    jw_put_i64(&w, "schema-id", 0);
+    jw_put_array(&w, "fields");
     for (size_t i = 0; i < work->column_count; i++)
         jw_value(&w, work->columns[i].json);
     jw_end(&w);
