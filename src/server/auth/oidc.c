@@ -403,25 +403,17 @@ void oidc_write_logins(const struct oidc *oidc, struct json_writer *w)
         if (issuer->client_id == NULL)
             continue;
         jw_object(w);
-        jw_key(w, "name");
-        jw_cstr(w, issuer->rules.name);
-        jw_key(w, "issuer");
-        jw_cstr(w, issuer->url);
-        if (issuer->discovered_url != issuer->url) {
-            jw_key(w, "discovered-issuer");
-            jw_cstr(w, issuer->discovered_url);
-        }
-        jw_key(w, "client-id");
-        jw_cstr(w, issuer->client_id);
-        jw_key(w, "scope");
-        jw_cstr(w, issuer->scope);
+        jw_put_cstr(w, "name", issuer->rules.name);
+        jw_put_cstr(w, "issuer", issuer->url);
+        if (issuer->discovered_url != issuer->url)
+            jw_put_cstr(w, "discovered-issuer", issuer->discovered_url);
+        jw_put_cstr(w, "client-id", issuer->client_id);
+        jw_put_cstr(w, "scope", issuer->scope);
         bool wants_id = issuer->rules.kinds == JWT_ID_TOO;
-        jw_key(w, wants_id ? "token-type" : "audience");
-        jw_cstr(w, wants_id ? "id" : issuer->rules.audiences.items[0]);
-        if (issuer->client_secret != NULL) {
-            jw_key(w, "client-secret");
-            jw_cstr(w, issuer->client_secret);
-        }
+        jw_put_cstr(w, wants_id ? "token-type" : "audience",
+                    wants_id ? "id" : issuer->rules.audiences.items[0]);
+        if (issuer->client_secret != NULL)
+            jw_put_cstr(w, "client-secret", issuer->client_secret);
         jw_end(w);
     }
     jw_end(w);

@@ -146,10 +146,8 @@ static void write_policy(struct json_writer *w, struct str policy, bool is_limit
 {
     if (policy.size == 0)
         return;
-    jw_key(w, "policy");
-    jw_str(w, policy);
-    jw_key(w, "limited-by-policy");
-    jw_bool(w, is_limited);
+    jw_put_str(w, "policy", policy);
+    jw_put_bool(w, "limited-by-policy", is_limited);
 }
 
 /* --- expire-snapshots --- */
@@ -245,8 +243,7 @@ static status write_saving(const struct catalog_work *work, struct catalog_conte
     prices_write_money(w, "saved-a-month",
                        worth_of_part(prices_of_store(&prices, place->warehouse.location),
                                      &meter.numbers.bytes, holder, bytes));
-    jw_key(w, "currency");
-    jw_str(w, prices.currency);
+    jw_put_str(w, "currency", prices.currency);
     return OK;
 }
 
@@ -254,12 +251,11 @@ static status write_freed(const struct catalog_work *work, struct catalog_contex
                           struct json_writer *w)
 {
     if (work->result.size > 0) {
-        jw_key(w, "bytes-unknown");
-        jw_str(w, str_is_utf8(work->result) ? work->result : STR("a manifest cannot be read"));
+        jw_put_str(w, "bytes-unknown",
+                   str_is_utf8(work->result) ? work->result : STR("a manifest cannot be read"));
         return OK;
     }
-    jw_key(w, "freed-bytes");
-    jw_u64(w, work->freed_bytes);
+    jw_put_u64(w, "freed-bytes", work->freed_bytes);
     return write_saving(work, context, HOLDER_HISTORY, work->freed_bytes, w);
 }
 
@@ -270,10 +266,8 @@ struct number {
 
 static void write_numbers(struct json_writer *w, const struct number *numbers, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        jw_key(w, numbers[i].name);
-        jw_u64(w, numbers[i].value);
-    }
+    for (size_t i = 0; i < count; i++)
+        jw_put_u64(w, numbers[i].name, numbers[i].value);
 }
 
 static status expire_change(struct catalog_work *work, struct catalog_context *context,
@@ -394,8 +388,8 @@ static status submit_follow_up(const struct catalog_work *work, struct jobs_cont
     jw_object(&w);
     (void)jw_members(&w, work->input, replaced);
     write_numbers(&w, numbers, COUNTOF(numbers));
-    jw_key(&w, RETENTION_CONFIRMATION);
-    jw_bool(&w, property_flag(work->input, RETENTION_CONFIRMATION, false));
+    jw_put_bool(&w, RETENTION_CONFIRMATION,
+                property_flag(work->input, RETENTION_CONFIRMATION, false));
     jw_end(&w);
     TRY(buf_finish(&input, "the input of a task", jobs->diag));
     next.input = buf_view(&input);
@@ -428,17 +422,14 @@ static status orphans_change(struct catalog_work *work, struct catalog_context *
     if (report->condemned > 0)
         TRY(submit_follow_up(work, jobs, &w));
     write_policy(&w, work->retention.orphans.policy, work->retention.is_limited);
-    if (work->retention.orphans_wait_until_ms != 0) {
-        jw_key(&w, "kept-for-delta-until-ms");
-        jw_u64(&w, work->retention.orphans_wait_until_ms);
-    }
+    if (work->retention.orphans_wait_until_ms != 0)
+        jw_put_u64(&w, "kept-for-delta-until-ms", work->retention.orphans_wait_until_ms);
     if (work->dry_run)
         TRY(write_saving(work, context, HOLDER_ORPHANS, report->bytes, &w));
     else if (report->removed > 0)
         TRY(usage_ask_for_listing(context, (struct usage_resource){work->place.warehouse.id,
                                                                    work->place.table.object_id}));
-    jw_key(&w, "examples");
-    jw_array(&w);
+    jw_put_array(&w, "examples");
     for (size_t i = 0; i < report->example_count; i++) {
         struct str name = report->examples[i];
         const size_t escaped_max = 6 * name.size + 16;

@@ -47,14 +47,10 @@ static void begin(struct json_writer *w, const char *type, uint64_t timestamp_ms
     char when[TIMEFMT_SIZE];
     timefmt_iso_ms(timestamp_ms, when);
     jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, type);
-    jw_key(w, "timestamp");
-    jw_cstr(w, when);
-    jw_key(w, "data");
-    jw_object(w);
-    jw_key(w, "warehouse");
-    jw_str(w, warehouse);
+    jw_put_cstr(w, "type", type);
+    jw_put_cstr(w, "timestamp", when);
+    jw_put_object(w, "data");
+    jw_put_str(w, "warehouse", warehouse);
 }
 
 status webhook_sender__changed(const struct catalog_webhook *hook, const struct json *events,
@@ -71,8 +67,7 @@ status webhook_sender__changed(const struct catalog_webhook *hook, const struct 
     buf_init(&body, arena, MESSAGE_MAX);
     json_writer_init(&w, &body);
     begin(&w, "catalog.changed", timestamp_ms, hook->warehouse_name);
-    jw_key(&w, "events");
-    jw_array(&w);
+    jw_put_array(&w, "events");
     for (size_t i = from; i < to; i++)
         jw_value(&w, json_at(events, i));
     jw_end(&w);

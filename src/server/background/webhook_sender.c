@@ -74,12 +74,9 @@ static status write_query(const struct catalog_webhook *hook, bool from_oldest, 
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, hook->filter, NULL);
-    jw_key(&w, "page-size");
-    jw_u64(&w, PAGE);
-    if (!from_oldest) {
-        jw_key(&w, "continuation-token");
-        jw_str(&w, hook->progress.token);
-    }
+    jw_put_u64(&w, "page-size", PAGE);
+    if (!from_oldest)
+        jw_put_str(&w, "continuation-token", hook->progress.token);
     jw_end(&w);
     TRY(buf_finish(&text, "a query of the feed", diag));
     return json_parse(arena, buf_view(&text), &limits, diag, out);

@@ -104,8 +104,7 @@ static struct str as_utf8(struct str text)
 
 static void write_text(struct json_writer *w, const char *key, struct str text)
 {
-    jw_key(w, key);
-    jw_str(w, as_utf8(text));
+    jw_put_str(w, key, as_utf8(text));
 }
 
 static void write_texts(struct json_writer *w, const struct finding *finding)
@@ -114,8 +113,7 @@ static void write_texts(struct json_writer *w, const struct finding *finding)
     write_text(w, "node", finding->node);
     write_text(w, "subject", finding->subject);
     write_text(w, "summary", finding->summary);
-    jw_key(w, "evidence");
-    jw_array(w);
+    jw_put_array(w, "evidence");
     for (size_t i = 0; i < finding->evidence_count; i++)
         jw_str(w, as_utf8(finding->evidence[i]));
     jw_end(w);
@@ -132,12 +130,9 @@ void findings_pack(const struct buf *findings, size_t bytes_max, struct buf *out
         const struct finding *finding = &BUF_ITEMS(*findings, struct finding)[i];
         jw_object(&w);
         write_texts(&w, finding);
-        jw_key(&w, "since-ms");
-        jw_u64(&w, finding->since_ms);
-        jw_key(&w, "lasted-ms");
-        jw_u64(&w, finding->lasted_ms);
-        jw_key(&w, "early");
-        jw_bool(&w, finding->is_early);
+        jw_put_u64(&w, "since-ms", finding->since_ms);
+        jw_put_u64(&w, "lasted-ms", finding->lasted_ms);
+        jw_put_bool(&w, "early", finding->is_early);
         jw_end(&w);
     }
     jw_end(&w);
@@ -196,10 +191,8 @@ void finding_write(struct json_writer *w, const struct finding *finding,
     write_time(w, "since", finding->since_ms);
     if (finding->until_ms != 0)
         write_time(w, "until", finding->until_ms);
-    if (finding->cause != NULL) {
-        jw_key(w, "symptom-of");
-        jw_i64(w, finding->cause - first);
-    }
+    if (finding->cause != NULL)
+        jw_put_i64(w, "symptom-of", finding->cause - first);
     write_text(w, "advice", str_from(facts->advice));
     write_text(w, "page", arena_printf(w->buf->arena, "docs/%s", finding_page(finding)));
     jw_end(w);

@@ -26,27 +26,19 @@ status plan__token_write(const struct plan_scan *scan, const struct scan_positio
     buf_init(&json, arena, TOKEN_BYTES_MAX);
     json_writer_init(&w, &json);
     jw_object(&w);
-    jw_key(&w, "v");
-    jw_i64(&w, VERSION);
-    jw_key(&w, "t");
-    jw_str(&w, scan->input->table->uuid);
-    jw_key(&w, "c");
-    jw_i64(&w, window->schema_id);
-    if (window->has_snapshot) {
-        jw_key(&w, "s");
-        jw_i64(&w, window->snapshot_id);
-    }
-    jw_key(&w, "p");
-    jw_array(&w);
+    jw_put_i64(&w, "v", VERSION);
+    jw_put_str(&w, "t", scan->input->table->uuid);
+    jw_put_i64(&w, "c", window->schema_id);
+    if (window->has_snapshot)
+        jw_put_i64(&w, "s", window->snapshot_id);
+    jw_put_array(&w, "p");
     jw_u64(&w, from->manifest);
     jw_u64(&w, from->in.entry.block_offset);
     jw_u64(&w, from->in.entry.record);
     jw_i64(&w, from->in.rows);
     jw_end(&w);
-    jw_key(&w, "e");
-    jw_u64(&w, to_manifest);
-    jw_key(&w, "r");
-    jw_value(&w, window->request);
+    jw_put_u64(&w, "e", to_manifest);
+    jw_put_value(&w, "r", window->request);
     jw_end(&w);
     TRY(buf_finish(&json, "a plan task", scan->input->diag));
     uint64_t sum = hash128(buf_view(&json), VERSION).low;

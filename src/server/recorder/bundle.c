@@ -81,8 +81,7 @@ static void write_text(struct json_writer *w, const char *key, struct str text)
 {
     char clean[TEXT_BYTES_MAX + 4];
     text = str_cut(redact(NULL, text, clean, sizeof(clean)), TEXT_BYTES_MAX);
-    jw_key(w, key);
-    jw_str(w, str_is_utf8(text) ? text : STR("[not UTF-8]"));
+    jw_put_str(w, key, str_is_utf8(text) ? text : STR("[not UTF-8]"));
 }
 
 void bundle_write_manifest(const struct bundle *bundle, struct buf *buf)
@@ -90,13 +89,10 @@ void bundle_write_manifest(const struct bundle *bundle, struct buf *buf)
     struct json_writer w;
     json_writer_init(&w, buf);
     jw_object(&w);
-    jw_key(&w, "format");
-    jw_u64(&w, FORMAT);
+    jw_put_u64(&w, "format", FORMAT);
     write_text(&w, "version", STR(TARN_VERSION));
-    jw_key(&w, "taken-ms");
-    jw_u64(&w, bundle->taken_ms);
-    jw_key(&w, "nodes");
-    jw_array(&w);
+    jw_put_u64(&w, "taken-ms", bundle->taken_ms);
+    jw_put_array(&w, "nodes");
     for (size_t i = 0; i < bundle->count; i++) {
         const struct bundle_node *node = &bundle->nodes[i];
         jw_object(&w);
@@ -105,10 +101,8 @@ void bundle_write_manifest(const struct bundle *bundle, struct buf *buf)
         write_text(&w, "state", str_from(bundle_state_name(node->state)));
         write_text(&w, "problem", node->problem);
         write_text(&w, "folder", folder_of(bundle, i, buf->arena));
-        jw_key(&w, "records");
-        jw_u64(&w, node->records.count);
-        jw_key(&w, "cut");
-        jw_bool(&w, node->is_cut);
+        jw_put_u64(&w, "records", node->records.count);
+        jw_put_bool(&w, "cut", node->is_cut);
         jw_end(&w);
     }
     jw_end(&w);

@@ -52,24 +52,6 @@ static void write_id(struct json_writer *w, const char *key, uint64_t id)
         jw_cstr(w, text);
 }
 
-static void write_u64(struct json_writer *w, const char *key, uint64_t value)
-{
-    jw_key(w, key);
-    jw_u64(w, value);
-}
-
-static void write_bool(struct json_writer *w, const char *key, bool value)
-{
-    jw_key(w, key);
-    jw_bool(w, value);
-}
-
-static void write_text(struct json_writer *w, const char *key, const char *value)
-{
-    jw_key(w, key);
-    jw_cstr(w, value);
-}
-
 /* null: not known. */
 static void write_version(struct json_writer *w, const char *key, uint32_t version)
 {
@@ -94,27 +76,27 @@ static void write_member(struct json_writer *w, const struct node_status *node, 
     const struct node_member_status *member = &node->members[at];
     jw_object(w);
     write_id(w, "node-id", member->id);
-    write_text(w, "name", member->name);
-    write_text(w, "role", role_name(member));
-    write_text(w, "peer-address", member->peer_address);
-    write_text(w, "api-address", member->api_address);
-    write_bool(w, "is-leader", member->id != 0 && member->id == node->leader_id);
-    write_bool(w, "is-self", member->is_self);
-    write_bool(w, "connected", member->is_self || member->connected);
-    write_bool(w, "disk-full", member->disk_full);
-    write_bool(w, "log-stands", member->log_stands);
-    write_bool(w, "behind", member->is_behind);
-    write_bool(w, "critical", outlook_is_critical(node, at));
+    jw_put_cstr(w, "name", member->name);
+    jw_put_cstr(w, "role", role_name(member));
+    jw_put_cstr(w, "peer-address", member->peer_address);
+    jw_put_cstr(w, "api-address", member->api_address);
+    jw_put_bool(w, "is-leader", member->id != 0 && member->id == node->leader_id);
+    jw_put_bool(w, "is-self", member->is_self);
+    jw_put_bool(w, "connected", member->is_self || member->connected);
+    jw_put_bool(w, "disk-full", member->disk_full);
+    jw_put_bool(w, "log-stands", member->log_stands);
+    jw_put_bool(w, "behind", member->is_behind);
+    jw_put_bool(w, "critical", outlook_is_critical(node, at));
     write_version(w, "version", member->version);
     write_text_or_null(w, "release", member->release);
-    write_bool(w, "too-old", member->is_shut_out);
+    jw_put_bool(w, "too-old", member->is_shut_out);
     if (node->is_leader) {
         uint64_t match = member->is_self ? node->last_index : member->match;
-        write_u64(w, "match-index", match);
-        write_u64(w, "lag", node->last_index > match ? node->last_index - match : 0);
+        jw_put_u64(w, "match-index", match);
+        jw_put_u64(w, "lag", node->last_index > match ? node->last_index - match : 0);
         if (!member->is_self) {
-            write_text(w, "progress", progress_name(member->progress));
-            write_u64(w, "silent-ms", member->silent_ns / 1000000);
+            jw_put_cstr(w, "progress", progress_name(member->progress));
+            jw_put_u64(w, "silent-ms", member->silent_ns / 1000000);
         }
     }
     jw_end(w);
@@ -124,40 +106,37 @@ static void write_digest(struct json_writer *w, uint64_t high, uint64_t low)
 {
     char digest[33];
     (void)snprintf(digest, sizeof(digest), "%016" PRIx64 "%016" PRIx64, high, low);
-    write_text(w, "digest", digest);
+    jw_put_cstr(w, "digest", digest);
 }
 
 static void write_status(struct json_writer *w, const struct node_status *node)
 {
     const struct rise rise = rise_possible(node, false);
     jw_object(w);
-    write_text(w, "cluster-id", node->cluster_id);
+    jw_put_cstr(w, "cluster-id", node->cluster_id);
     write_version(w, "cluster-version", node->version);
     write_version(w, "newest-version", node->version_newest);
     write_text_or_null(w, "version-waits-for", rise.why);
     write_id(w, "node-id", node->node_id);
     write_id(w, "leader-id", node->leader_id);
-    write_bool(w, "is-leader", node->is_leader);
-    write_bool(w, "ready", node->is_ready);
-    write_bool(w, "waiting", node->is_waiting);
-    write_bool(w, "joining", node->is_joining);
-    write_bool(w, "damaged", node->is_damaged);
-    write_bool(w, "diverged", node->diverged);
-    write_bool(w, "failed", node->has_failed);
-    write_bool(w, "disk-full", node->disk_full);
-    write_bool(w, "joint", node->is_joint);
-    write_u64(w, "term", node->term);
-    write_u64(w, "last-index", node->last_index);
-    write_u64(w, "commit-index", node->commit_index);
-    write_u64(w, "applied-index", node->applied_index);
-    write_u64(w, "snapshot-index", node->snapshot_index);
-    jw_key(w, "clock-ahead-ms");
-    jw_i64(w, node->clock_ahead_ms);
-    jw_key(w, "failure-tolerance");
-    jw_i64(w, outlook_tolerance(node));
+    jw_put_bool(w, "is-leader", node->is_leader);
+    jw_put_bool(w, "ready", node->is_ready);
+    jw_put_bool(w, "waiting", node->is_waiting);
+    jw_put_bool(w, "joining", node->is_joining);
+    jw_put_bool(w, "damaged", node->is_damaged);
+    jw_put_bool(w, "diverged", node->diverged);
+    jw_put_bool(w, "failed", node->has_failed);
+    jw_put_bool(w, "disk-full", node->disk_full);
+    jw_put_bool(w, "joint", node->is_joint);
+    jw_put_u64(w, "term", node->term);
+    jw_put_u64(w, "last-index", node->last_index);
+    jw_put_u64(w, "commit-index", node->commit_index);
+    jw_put_u64(w, "applied-index", node->applied_index);
+    jw_put_u64(w, "snapshot-index", node->snapshot_index);
+    jw_put_i64(w, "clock-ahead-ms", node->clock_ahead_ms);
+    jw_put_i64(w, "failure-tolerance", outlook_tolerance(node));
     write_digest(w, node->digest.high, node->digest.low);
-    jw_key(w, "members");
-    jw_array(w);
+    jw_put_array(w, "members");
     for (size_t i = 0; i < node->member_count; i++)
         write_member(w, node, i);
     jw_end(w);
@@ -394,12 +373,11 @@ static void snapshot_answer(struct http_exchange *exchange)
     buf_init(&text, exchange->arena, 4096);
     json_writer_init(&w, &text);
     jw_object(&w);
-    write_u64(&w, "snapshot-index", call->index);
-    jw_key(&w, "path");
-    jw_str(&w, path);
+    jw_put_u64(&w, "snapshot-index", call->index);
+    jw_put_str(&w, "path", path);
     memcpy(cluster.bytes, snapshot.cluster_id, sizeof(cluster.bytes));
     uuid_format(cluster, cluster_text);
-    write_text(&w, "cluster-id", cluster_text);
+    jw_put_cstr(&w, "cluster-id", cluster_text);
     write_digest(&w, snapshot.meta.digest.high, snapshot.meta.digest.low);
     jw_end(&w);
     buf_byte(&text, '\n');

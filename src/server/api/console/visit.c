@@ -262,25 +262,18 @@ struct str visit_object(struct visit *visit, struct str type, struct str warehou
     buf_init(&out, visit->arena, TEXT_BYTES_MAX);
     json_writer_init(&w, &out);
     jw_object(&w);
-    jw_key(&w, "type");
-    jw_str(&w, type.size > 0 ? type : STR("table"));
-    if (warehouse.size > 0) {
-        jw_key(&w, "warehouse");
-        jw_str(&w, warehouse);
-    }
+    jw_put_str(&w, "type", type.size > 0 ? type : STR("table"));
+    jw_put_nonempty(&w, "warehouse", warehouse);
     if (warehouse.size > 0 && name.size > 0 &&
         is_ok(name_parse(visit->arena, name, NULL, &levels))) {
-        jw_key(&w, "namespace");
-        jw_array(&w);
+        jw_put_array(&w, "namespace");
         for (size_t i = 0; i + (is_namespace ? 0 : 1) < levels.count; i++)
             jw_str(&w, levels.levels[i]);
         jw_end(&w);
         name = levels.levels[levels.count - 1];
     }
-    if (name.size > 0 && !is_namespace) {
-        jw_key(&w, str_is(type, "keys") ? "prefix" : "name");
-        jw_str(&w, name);
-    }
+    if (name.size > 0 && !is_namespace)
+        jw_put_str(&w, str_is(type, "keys") ? "prefix" : "name", name);
     jw_end(&w);
     return finished(visit, &out);
 }

@@ -348,8 +348,7 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
 
 void cost_write_savings(struct json_writer *w, struct cost_savings *savings)
 {
-    jw_key(w, "savings");
-    jw_array(w);
+    jw_put_array(w, "savings");
     for (size_t i = 0; i < BUF_COUNT(savings->items, struct saving); i++) {
         const struct saving *saving = &BUF_ITEMS(savings->items, struct saving)[i];
         jw_object(w);

@@ -52,8 +52,7 @@ static void write_periods(struct json_writer *w, uint32_t day, struct arena *are
 /* One byte of one day is 3e-11 GiB-months, so quantities get more digits than money. */
 static void write_exact(struct json_writer *w, const char *key, double number)
 {
-    jw_key(w, key);
-    jw_raw(w, str_from(words_of_decimal(number).text));
+    jw_put_raw(w, key, str_from(words_of_decimal(number).text));
 }
 
 static void write_amounts(struct export *export, const struct cost_charge *charge)
@@ -225,8 +224,7 @@ status manage__cost_focus(struct manage_call *call)
     jw_object(&export->w);
     cost_write_text(&export->w, "until",
                     cost_day_text(export->query.last_day, call->exchange->arena));
-    jw_key(&export->w, "rows");
-    jw_array(&export->w);
+    jw_put_array(&export->w, "rows");
     TRY(cost_each(&export->query, call->page_token, visit, export));
     jw_end(&export->w);
     if (export->next.size > 0)
@@ -270,15 +268,13 @@ status manage__cost_columns(struct manage_call *call)
     json_writer_init(&w, &call->answer);
     jw_object(&w);
     cost_write_text(&w, "today", cost_day_text(usage_today(&export->query.context), arena));
-    jw_key(&w, "columns");
-    jw_array(&w);
+    jw_put_array(&w, "columns");
     for (struct json_iter iter = json_iter(row); json_next(&iter, &key, &value);) {
         jw_object(&w);
         cost_write_count(&w, "id", ++id);
         cost_write_text(&w, "name", key);
         write_word(&w, "type", type_of(key, value));
-        jw_key(&w, "required");
-        jw_bool(&w, false);
+        jw_put_bool(&w, "required", false);
         jw_end(&w);
     }
     jw_end(&w);

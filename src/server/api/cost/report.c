@@ -264,13 +264,11 @@ static status visit(void *user, const struct cost_item *item)
 static void write_bytes(struct json_writer *w, const struct usage_bytes *bytes)
 {
     cost_write_count(w, "bytes", usage_total(bytes));
-    jw_key(w, "holders");
-    jw_object(w);
+    jw_put_object(w, "holders");
     for (enum usage_holder holder = 0; holder < HOLDERS; holder++)
         cost_write_count(w, usage_holder_name(holder), usage_of_holder(bytes, holder));
     jw_end(w);
-    jw_key(w, "classes");
-    jw_object(w);
+    jw_put_object(w, "classes");
     for (enum usage_class class_ = 0; class_ < USAGE_CLASSES; class_++)
         cost_write_count(w, usage_class_name(class_), usage_of_class(bytes, class_));
     jw_end(w);
@@ -287,8 +285,7 @@ static void write_sums(struct json_writer *w, const struct sums *sums)
     for (int part = 0; part < COST_PARTS; part++)
         prices_write_money(w, parts[part], sums->money[part]);
     prices_write_money(w, "storage-a-month", sums->monthly);
-    jw_key(w, "basis");
-    jw_object(w);
+    jw_put_object(w, "basis");
     for (int part = 0; part < COST_PARTS; part++)
         cost_write_text(w, parts[part], str_from(cost_basis_name(bases[part])));
     jw_end(w);
@@ -315,8 +312,7 @@ static void write_groups(struct json_writer *w, struct report *report)
     size_t count = BUF_COUNT(report->groups, struct group);
     if (count > 1)
         qsort(group_at(report, 0), count, sizeof(struct group), compare_groups);
-    jw_key(w, "groups");
-    jw_array(w);
+    jw_put_array(w, "groups");
     for (size_t i = 0; i < count; i++) {
         const struct group *group = group_at(report, i);
         if (i >= report->query.limit) {
@@ -336,8 +332,7 @@ static void write_groups(struct json_writer *w, struct report *report)
     jw_end(w);
     if (report->other_count == 0)
         return;
-    jw_key(w, "others");
-    jw_object(w);
+    jw_put_object(w, "others");
     cost_write_count(w, "groups", report->other_count);
     write_sums(w, &report->others);
     jw_end(w);
@@ -346,8 +341,7 @@ static void write_groups(struct json_writer *w, struct report *report)
 static void write_days(struct json_writer *w, const struct report *report)
 {
     const struct cost_query *query = &report->query;
-    jw_key(w, "days");
-    jw_array(w);
+    jw_put_array(w, "days");
     for (uint32_t day = query->first_day; day <= query->last_day; day++) {
         jw_object(w);
         cost_write_text(w, "day", cost_day_text(day, query->context.arena));
@@ -377,8 +371,7 @@ status manage__cost(struct manage_call *call)
     cost_write_text(&w, "prices-of", query->prices.date);
     cost_write_text(&w, "from", cost_day_text(query->first_day, call->exchange->arena));
     cost_write_text(&w, "until", cost_day_text(query->last_day, call->exchange->arena));
-    jw_key(&w, "total");
-    jw_object(&w);
+    jw_put_object(&w, "total");
     write_sums(&w, &report->total);
     jw_end(&w);
     if (query->scope.name.size > 0) {

@@ -163,10 +163,8 @@ void debug_tell_address(struct debug *debug, struct http_exchange *exchange)
     buf_init(&text, exchange->arena, 4096);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "host");
-    jw_cstr(&w, config->admin_host);
-    jw_key(&w, "port");
-    jw_u64(&w, config->admin_port);
+    jw_put_cstr(&w, "host", config->admin_host);
+    jw_put_u64(&w, "port", config->admin_port);
     jw_end(&w);
     respond(exchange, "application/json",
             text.failed == STATUS_OK ? buf_view(&text) : (struct str){NULL, 0}, NULL);

@@ -40,14 +40,7 @@ struct sampler {
 
 static void write_text(struct json_writer *w, const char *key, const char *text)
 {
-    jw_key(w, key);
-    jw_cstr(w, str_is_utf8(str_from(text)) ? text : "");
-}
-
-static void write_flag(struct json_writer *w, const char *key, bool flag)
-{
-    jw_key(w, key);
-    jw_bool(w, flag);
+    jw_put_cstr(w, key, str_is_utf8(str_from(text)) ? text : "");
 }
 
 static void write_id(struct json_writer *w, uint64_t id)
@@ -66,24 +59,23 @@ static void write_status(const struct node_status *node, struct buf *buf)
     write_text(&w, "cluster-id", node->cluster_id);
     write_id(&w, node->node_id);
     write_text(&w, "waits-for", node->waits_for);
-    write_flag(&w, "ready", node->is_ready);
-    write_flag(&w, "joining", node->is_joining);
-    write_flag(&w, "damaged", node->is_damaged);
-    write_flag(&w, "diverged", node->diverged);
-    write_flag(&w, "failed", node->has_failed);
-    jw_key(&w, "members");
-    jw_array(&w);
+    jw_put_bool(&w, "ready", node->is_ready);
+    jw_put_bool(&w, "joining", node->is_joining);
+    jw_put_bool(&w, "damaged", node->is_damaged);
+    jw_put_bool(&w, "diverged", node->diverged);
+    jw_put_bool(&w, "failed", node->has_failed);
+    jw_put_array(&w, "members");
     for (size_t i = 0; i < node->member_count; i++) {
         const struct node_member_status *member = &node->members[i];
         jw_object(&w);
         write_id(&w, member->id);
         write_text(&w, "name", member->name);
-        write_flag(&w, "is-voter", (member->roles & RAFT_VOTER) != 0);
-        write_flag(&w, "is-leader", member->id != 0 && member->id == node->leader_id);
-        write_flag(&w, "connected", member->is_self || member->connected);
-        write_flag(&w, "disk-full", member->disk_full);
-        write_flag(&w, "log-stands", member->log_stands);
-        write_flag(&w, "behind", member->is_behind);
+        jw_put_bool(&w, "is-voter", (member->roles & RAFT_VOTER) != 0);
+        jw_put_bool(&w, "is-leader", member->id != 0 && member->id == node->leader_id);
+        jw_put_bool(&w, "connected", member->is_self || member->connected);
+        jw_put_bool(&w, "disk-full", member->disk_full);
+        jw_put_bool(&w, "log-stands", member->log_stands);
+        jw_put_bool(&w, "behind", member->is_behind);
         jw_end(&w);
     }
     jw_end(&w);

@@ -159,8 +159,7 @@ static void put(struct json_writer *w, const char *name, struct str value)
 {
     if (value.data == NULL)
         return;
-    jw_key(w, name);
-    jw_str(w, value);
+    jw_put_str(w, name, value);
 }
 
 static status write_properties(struct hive_call *self, struct hive_value database,
@@ -205,8 +204,7 @@ static status create(struct hive_call *self, struct hive_value database)
 
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "namespace");
-    jw_array(&w);
+    jw_put_array(&w, "namespace");
     jw_str(&w, self->table.database);
     jw_end(&w);
     jw_key(&w, "properties");
@@ -277,12 +275,10 @@ status hive__alter_database(struct hive_call *self)
                                 SPELLED, NULL};
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "updates");
-    jw_object(&w);
+    jw_put_object(&w, "updates");
     (void)jw_members(&w, after, kept);
     jw_end(&w);
-    jw_key(&w, "removals");
-    jw_array(&w);
+    jw_put_array(&w, "removals");
     for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);)
         if (json_get_str(after, name) == NULL && !str_is(name, "location") &&
             !str_is(name, "comment") &&

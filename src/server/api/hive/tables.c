@@ -355,8 +355,7 @@ static status rename_found(struct hive_call *self, const struct catalog_hive_tab
     json_writer_init(&w, &body);
     jw_object(&w);
     for (int i = 0; i < 2; i++) {
-        jw_key(&w, i == 0 ? "source" : "destination");
-        jw_object(&w);
+        jw_put_object(&w, i == 0 ? "source" : "destination");
         catalog_ident_write(&w, i == 0 ? &request.ident : &destination, "name");
         jw_end(&w);
     }

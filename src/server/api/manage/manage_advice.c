@@ -19,34 +19,25 @@ static void write_worth(struct json_writer *w, const struct maintenance_advice *
                         const struct compaction_sum *sum, bool priced)
 {
     const struct compaction_worth *worth = &sum->worth;
-    jw_key(w, "saves");
-    jw_object(w);
-    jw_key(w, "requests-per-scan");
-    jw_u64(w, advice->fewer);
+    jw_put_object(w, "saves");
+    jw_put_u64(w, "requests-per-scan", advice->fewer);
     if (priced)
         prices_write_money(w, "dollars-per-scan", worth->scan_saving);
     jw_end(w);
-    jw_key(w, "costs");
-    jw_object(w);
-    jw_key(w, "bytes");
-    jw_u64(w, advice->work_bytes / 2);
-    jw_key(w, "cpu-seconds");
-    jw_u64(w, worth->cpu_seconds);
+    jw_put_object(w, "costs");
+    jw_put_u64(w, "bytes", advice->work_bytes / 2);
+    jw_put_u64(w, "cpu-seconds", worth->cpu_seconds);
     if (priced) {
         prices_write_money(w, "dollars", worth->work + worth->old_files);
         prices_write_money(w, "old-files", worth->old_files);
         prices_write_money(w, "old-files-days", sum->kept_days);
         prices_write_money(w, "old-files-a-month", sum->monthly);
-        jw_key(w, "currency");
-        jw_str(w, sum->prices.currency);
+        jw_put_str(w, "currency", sum->prices.currency);
     }
     jw_end(w);
-    jw_key(w, "reads-in-30-days");
-    jw_u64(w, sum->reads);
-    if (priced) {
-        jw_key(w, "paid-after-scans");
-        jw_u64(w, worth->scans);
-    }
+    jw_put_u64(w, "reads-in-30-days", sum->reads);
+    if (priced)
+        jw_put_u64(w, "paid-after-scans", worth->scans);
 }
 
 static void write_advice(struct json_writer *w, enum maintenance_kind kind,
@@ -54,20 +45,12 @@ static void write_advice(struct json_writer *w, enum maintenance_kind kind,
                          bool priced)
 {
     jw_object(w);
-    jw_key(w, "kind");
-    jw_cstr(w, maintenance_kind_name(kind));
-    jw_key(w, "due");
-    jw_bool(w, advice->is_due);
-    jw_key(w, "why");
-    jw_str(w, advice->why);
-    if (advice->policy.size > 0) {
-        jw_key(w, "policy");
-        jw_str(w, advice->policy);
-    }
-    jw_key(w, "fewer-files");
-    jw_u64(w, advice->fewer);
-    jw_key(w, "work-bytes");
-    jw_u64(w, advice->work_bytes);
+    jw_put_cstr(w, "kind", maintenance_kind_name(kind));
+    jw_put_bool(w, "due", advice->is_due);
+    jw_put_str(w, "why", advice->why);
+    jw_put_nonempty(w, "policy", advice->policy);
+    jw_put_u64(w, "fewer-files", advice->fewer);
+    jw_put_u64(w, "work-bytes", advice->work_bytes);
     if (advice->files > 0 && advice->fewer > 0)
         write_worth(w, advice, sum, priced);
     jw_end(w);
@@ -87,10 +70,8 @@ status manage__advice(struct manage_call *call)
     TRY(maintenance_find(&context, call->warehouse, &call->ident, &needs));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "enabled");
-    jw_bool(&w, !needs.is_off);
-    jw_key(&w, "advice");
-    jw_array(&w);
+    jw_put_bool(&w, "enabled", !needs.is_off);
+    jw_put_array(&w, "advice");
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
         const struct maintenance_advice *advice = &needs.advice[kind];
         const struct compaction_facts facts = {advice->files, advice->fewer,

@@ -47,16 +47,11 @@ static status write_borrower(struct manage_call *call, struct catalog_context *c
         TRY(borrowing_name(context, borrower, &ident, &name));
     manage__id(borrower.warehouse, borrower.table, id);
     jw_object(w);
-    jw_key(w, "id");
-    jw_cstr(w, id);
-    if (is_named) {
-        jw_key(w, "table");
-        jw_str(w, name);
-    }
-    jw_key(w, "format");
-    jw_cstr(w, borrower.is_hive ? "hive" : "iceberg");
-    jw_key(w, "revoked");
-    jw_bool(w, is_revoked);
+    jw_put_cstr(w, "id", id);
+    if (is_named)
+        jw_put_str(w, "table", name);
+    jw_put_cstr(w, "format", borrower.is_hive ? "hive" : "iceberg");
+    jw_put_bool(w, "revoked", is_revoked);
     jw_end(w);
     return OK;
 }
@@ -70,8 +65,7 @@ static status write_borrowers(struct manage_call *call, struct catalog_context *
     TRY(borrowing_of_table(context, lender, true, &all));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "borrowers");
-    jw_array(&w);
+    jw_put_array(&w, "borrowers");
     for (size_t i = 0; i < BUF_COUNT(all, struct borrower); i++)
         TRY(write_borrower(call, context, lender, BUF_ITEMS(all, struct borrower)[i], &w));
     jw_end(&w);

@@ -66,13 +66,11 @@ status manage__conditions(struct manage_call *call)
     findings_order(&shown);
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "conditions");
-    jw_array(&w);
+    jw_put_array(&w, "conditions");
     for (size_t i = 0; i < BUF_COUNT(shown, struct finding); i++)
         finding_write(&w, &BUF_ITEMS(shown, struct finding)[i], BUF_ITEMS(shown, struct finding));
     jw_end(&w);
-    jw_key(&w, "complete");
-    jw_bool(&w, operates);
+    jw_put_bool(&w, "complete", operates);
     jw_end(&w);
     return OK;
 }

@@ -29,14 +29,10 @@ status manage__delta_log(struct manage_call *call)
         written = i64_min(written, log.commits[i].version - 1);
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "table-uuid");
-    jw_str(&w, log.uuid);
-    jw_key(&w, "version");
-    jw_i64(&w, log.state.version);
-    jw_key(&w, "written-version");
-    jw_i64(&w, written);
-    jw_key(&w, "snapshot-id");
-    jw_i64(&w, log.snapshot_id);
+    jw_put_str(&w, "table-uuid", log.uuid);
+    jw_put_i64(&w, "version", log.state.version);
+    jw_put_i64(&w, "written-version", written);
+    jw_put_i64(&w, "snapshot-id", log.snapshot_id);
     jw_end(&w);
     return OK;
 }

@@ -76,8 +76,7 @@ status manage__files_restored(struct manage_call *call)
     size_t count = BUF_COUNT(all, struct restored_path);
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "paths");
-    jw_array(&w);
+    jw_put_array(&w, "paths");
     for (size_t i = 0; i < count; i++)
         fields_write(&w, &restored_path_fields, &paths[i]);
     jw_end(&w);
@@ -147,14 +146,9 @@ static status write_need(struct question *question, struct borrower table)
     cause.due_ms = count > 0 ? dropped->expires_ms : 0;
     manage__id(table.warehouse, table.table, id);
     jw_object(w);
-    jw_key(w, "id");
-    jw_cstr(w, id);
-    jw_key(w, "state");
-    jw_cstr(w, standings[holding.standing]);
-    if (name.size > 0) {
-        jw_key(w, "table");
-        jw_str(w, name);
-    }
+    jw_put_cstr(w, "id", id);
+    jw_put_cstr(w, "state", standings[holding.standing]);
+    jw_put_nonempty(w, "table", name);
     if (is_shown && goes) {
         jw_key(w, "deletion");
         fields_write(w, &deletion_cause_fields, &cause);
@@ -175,8 +169,7 @@ static status write_needs(struct question *question)
     TRY(node_read(question->call->api->node, context->diag, &newer));
     context->view = &newer->reader;
     status result = OK;
-    jw_key(&question->w, "named-by");
-    jw_array(&question->w);
+    jw_put_array(&question->w, "named-by");
     for (size_t i = 0; i < BUF_COUNT(tables, struct borrower) && is_ok(result); i++)
         result = write_need(question, BUF_ITEMS(tables, struct borrower)[i]);
     jw_end(&question->w);
@@ -193,8 +186,7 @@ static status write_entries(struct question *question, bool exists, struct str t
     struct json_writer *w = &question->w;
     buf_init(&search.found, question->context.arena, SIZE_MAX);
     TRY(journal_find(question->journal, &search, question->context.arena, question->context.diag));
-    jw_key(w, exists ? "condemned" : "deleted");
-    jw_array(w);
+    jw_put_array(w, exists ? "condemned" : "deleted");
     for (size_t i = 0; i < BUF_COUNT(search.found, struct deletion_cause); i++)
         fields_write(w, &deletion_cause_fields, &BUF_ITEMS(search.found, struct deletion_cause)[i]);
     jw_end(w);
@@ -219,10 +211,8 @@ status manage__files_why(struct manage_call *call)
     TRY(restored_find(&question.context, &question.warehouse, question.path, &restored));
     json_writer_init(w, &call->answer);
     jw_object(w);
-    jw_key(w, "path");
-    jw_str(w, question.path);
-    jw_key(w, "found");
-    jw_cstr(w, kind);
+    jw_put_str(w, "path", question.path);
+    jw_put_cstr(w, "found", kind);
     if (restored.path.size > 0) {
         jw_key(w, "restored");
         fields_write(w, &restored_path_fields, &restored);

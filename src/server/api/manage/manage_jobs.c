@@ -104,8 +104,7 @@ static status answer_tasks(struct manage_call *call, const struct jobs_task *tas
     struct json_writer w;
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "tasks");
-    jw_array(&w);
+    jw_put_array(&w, "tasks");
     for (size_t i = 0; i < count; i++)
         TRY(write_task(call, &w, tasks[i]));
     jw_end(&w);
@@ -200,8 +199,7 @@ static status answer_page(struct manage_call *call, const char *member,
     TRY(page_begin(call, &page));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, member);
-    jw_array(&w);
+    jw_put_array(&w, member);
     while (page.left > 0 && !page.is_over)
         TRY(write_some(call, &w, &page));
     jw_end(&w);

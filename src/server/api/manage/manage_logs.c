@@ -81,22 +81,15 @@ status manage__write_said(struct jobs_context *context, uint64_t task, struct bu
     TRY(jobs_log_read(context, task, &lines, &count));
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "lines");
-    jw_array(&w);
+    jw_put_array(&w, "lines");
     for (size_t i = 0; i < count; i++) {
         jw_object(&w);
-        jw_key(&w, "fence");
-        jw_u64(&w, lines[i].fence);
-        jw_key(&w, "attempt");
-        jw_u64(&w, lines[i].attempt);
-        jw_key(&w, "line");
-        jw_u64(&w, lines[i].number);
-        jw_key(&w, "time-ms");
-        jw_u64(&w, lines[i].time_ms);
-        jw_key(&w, "severity");
-        jw_cstr(&w, log_level_name(lines[i].severity));
-        jw_key(&w, "text");
-        jw_str(&w, lines[i].text);
+        jw_put_u64(&w, "fence", lines[i].fence);
+        jw_put_u64(&w, "attempt", lines[i].attempt);
+        jw_put_u64(&w, "line", lines[i].number);
+        jw_put_u64(&w, "time-ms", lines[i].time_ms);
+        jw_put_cstr(&w, "severity", log_level_name(lines[i].severity));
+        jw_put_str(&w, "text", lines[i].text);
         jw_end(&w);
     }
     jw_end(&w);

@@ -35,14 +35,10 @@ status manage__ownership(struct manage_call *call)
     }
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "owned");
-    jw_bool(&w, is_ok(proved));
-    if (!is_ok(proved)) {
-        jw_key(&w, "why");
-        jw_cstr(&w, diag_message(&why, proved.code));
-    }
-    jw_key(&w, "imported-tables");
-    jw_u64(&w, imported);
+    jw_put_bool(&w, "owned", is_ok(proved));
+    if (!is_ok(proved))
+        jw_put_cstr(&w, "why", diag_message(&why, proved.code));
+    jw_put_u64(&w, "imported-tables", imported);
     jw_end(&w);
     return OK;
 }
@@ -59,15 +55,11 @@ static status write_table(struct catalog_context *context, struct object_store *
     TRY(newer_metadata_find(context, store, warehouse, table->id, &newer));
     jw_object(w);
     catalog_ident_write(w, &table->ident, "name");
-    jw_key(w, "imported");
-    jw_bool(w, is_imported);
+    jw_put_bool(w, "imported", is_imported);
     if (newer.location.size > 0) {
-        jw_key(w, "metadata-location");
-        jw_str(w, newer.current);
-        jw_key(w, "newer-metadata-location");
-        jw_str(w, newer.location);
-        jw_key(w, "continues");
-        jw_bool(w, newer.continues);
+        jw_put_str(w, "metadata-location", newer.current);
+        jw_put_str(w, "newer-metadata-location", newer.location);
+        jw_put_bool(w, "continues", newer.continues);
     }
     jw_end(w);
     return OK;
@@ -89,8 +81,7 @@ status manage__ownership_tables(struct manage_call *call)
                             TABLES_A_PAGE, &tables, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "tables");
-    jw_array(&w);
+    jw_put_array(&w, "tables");
     for (size_t i = 0; i < count; i++)
         TRY(write_table(&context, store, &warehouse, &tables[i], &w));
     jw_end(&w);

@@ -50,8 +50,7 @@ status manage__pipelines(struct manage_call *call)
     TRY(streams_list(&context, &names, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "pipelines");
-    jw_array(&w);
+    jw_put_array(&w, "pipelines");
     for (size_t i = 0; i < count; i++)
         TRY(write_pipeline(call, &context.warehouse, names[i], &w));
     jw_end(&w);
@@ -166,14 +165,12 @@ static status write_definition(struct manage_call *call, struct streams_context 
 {
     struct arena *arena = context->catalog->arena;
     struct str purpose, plain;
-    jw_key(w, "definition");
-    jw_object(w);
+    jw_put_object(w, "definition");
     (void)jw_members(w, pipeline->json, NULL);
     if (pipeline->secrets.size > 0) {
         TRY(about(arena, &context->warehouse, pipeline->name, &call->diag, &purpose));
         TRY(seal_open(call->api->keys, arena, purpose, pipeline->secrets, &call->diag, &plain));
-        jw_key(w, "secrets");
-        jw_raw(w, plain);
+        jw_put_raw(w, "secrets", plain);
     }
     jw_end(w);
     return OK;

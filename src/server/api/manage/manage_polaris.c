@@ -31,20 +31,16 @@ static void write_storage(struct json_writer *w, const struct catalog_warehouse 
 {
     enum storage_kind kind = STORAGE_FILE;
     (void)storage_kind_of(warehouse->location, &kind);
-    jw_key(w, "storageConfigInfo");
-    jw_object(w);
-    jw_key(w, "storageType");
-    jw_cstr(w, storage_types[kind]);
-    jw_key(w, "allowedLocations");
-    jw_array(w);
+    jw_put_object(w, "storageConfigInfo");
+    jw_put_cstr(w, "storageType", storage_types[kind]);
+    jw_put_array(w, "allowedLocations");
     jw_str(w, warehouse->location);
     jw_end(w);
     for (size_t i = 0; i < COUNTOF(members); i++) {
         const struct json *value = json_get(warehouse->storage, members[i].ours);
         if (json_is_null(value))
             continue;
-        jw_key(w, members[i].theirs);
-        jw_value(w, value);
+        jw_put_value(w, members[i].theirs, value);
     }
     jw_end(w);
 }
@@ -52,14 +48,10 @@ static void write_storage(struct json_writer *w, const struct catalog_warehouse 
 static void write_catalog(struct json_writer *w, const struct catalog_warehouse *warehouse)
 {
     jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, "INTERNAL");
-    jw_key(w, "name");
-    jw_str(w, warehouse->name);
-    jw_key(w, "properties");
-    jw_object(w);
-    jw_key(w, "default-base-location");
-    jw_str(w, warehouse->location);
+    jw_put_cstr(w, "type", "INTERNAL");
+    jw_put_str(w, "name", warehouse->name);
+    jw_put_object(w, "properties");
+    jw_put_str(w, "default-base-location", warehouse->location);
     jw_end(w);
     write_storage(w, warehouse);
     jw_end(w);
@@ -85,19 +77,15 @@ status manage__polaris_show(struct manage_call *call)
 static void translate_storage(struct json_writer *w, const struct json *config)
 {
     bool has_role = !json_is_null(json_get(config, "roleArn"));
-    jw_key(w, "storage");
-    jw_object(w);
+    jw_put_object(w, "storage");
     for (size_t i = 0; i < COUNTOF(members); i++) {
         const struct json *value = json_get(config, members[i].theirs);
         if (json_is_null(value))
             continue;
-        jw_key(w, members[i].ours);
-        jw_value(w, value);
+        jw_put_value(w, members[i].ours, value);
     }
-    if (has_role) {
-        jw_key(w, "credentials");
-        jw_cstr(w, "sts");
-    }
+    if (has_role)
+        jw_put_cstr(w, "credentials", "sts");
     jw_end(w);
 }
 
@@ -126,12 +114,9 @@ static status translate(struct manage_call *call)
     buf_init(&text, call->exchange->arena, BODY_BYTES_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, name);
-    jw_key(&w, "location");
-    jw_str(&w, location);
-    jw_key(&w, "layout");
-    jw_cstr(&w, "plain");
+    jw_put_str(&w, "name", name);
+    jw_put_str(&w, "location", location);
+    jw_put_cstr(&w, "layout", "plain");
     translate_storage(&w, json_get(catalog, "storageConfigInfo"));
     jw_end(&w);
     TRY(buf_finish(&text, "a catalog", &call->diag));

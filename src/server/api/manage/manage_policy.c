@@ -20,18 +20,12 @@ static struct catalog_context reading(struct manage_call *call)
 
 static void write_members(struct json_writer *w, const struct catalog_policy *policy)
 {
-    jw_key(w, "policy-type");
-    jw_cstr(w, policy_type_name(policy->type));
-    jw_key(w, "inheritable");
-    jw_bool(w, true);
-    jw_key(w, "name");
-    jw_str(w, policy->name);
-    jw_key(w, "description");
-    jw_str(w, policy->description);
-    jw_key(w, "content");
-    jw_str(w, policy->content);
-    jw_key(w, "version");
-    jw_u64(w, policy->version);
+    jw_put_cstr(w, "policy-type", policy_type_name(policy->type));
+    jw_put_bool(w, "inheritable", true);
+    jw_put_str(w, "name", policy->name);
+    jw_put_str(w, "description", policy->description);
+    jw_put_str(w, "content", policy->content);
+    jw_put_u64(w, "version", policy->version);
 }
 
 static status answer(struct manage_call *call, const struct catalog_policy *policy)
@@ -39,8 +33,7 @@ static status answer(struct manage_call *call, const struct catalog_policy *poli
     struct json_writer w;
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "policy");
-    jw_object(&w);
+    jw_put_object(&w, "policy");
     write_members(&w, policy);
     jw_end(&w);
     jw_end(&w);
@@ -118,8 +111,7 @@ status manage__policies(struct manage_call *call)
     TRY(catalog_policy_list(&context, call->warehouse, &call->ident, &list, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "identifiers");
-    jw_array(&w);
+    jw_put_array(&w, "identifiers");
     for (size_t i = 0; i < count; i++) {
         if (!is_wanted(call, &list[i]))
             continue;
@@ -155,19 +147,15 @@ status manage__policies_applicable(struct manage_call *call)
     TRY(catalog_policy_applicable(&context, call->warehouse, &target, list, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "applicable-policies");
-    jw_array(&w);
+    jw_put_array(&w, "applicable-policies");
     for (size_t i = 0; i < count; i++) {
         if (!is_wanted(call, &list[i]))
             continue;
         jw_object(&w);
         write_members(&w, &list[i]);
-        if (list[i].owner.user.size > 0) {
-            jw_key(&w, "owner");
-            jw_str(&w, list[i].owner.user);
-        }
-        jw_key(&w, "inherited");
-        jw_bool(&w, list[i].is_inherited);
+        if (list[i].owner.user.size > 0)
+            jw_put_str(&w, "owner", list[i].owner.user);
+        jw_put_bool(&w, "inherited", list[i].is_inherited);
         jw_key(&w, "namespace");
         catalog_levels_write(&w, list[i].levels, list[i].level_count);
         jw_end(&w);

@@ -58,17 +58,13 @@ static status rewrite_body(struct manage_call *call, const struct login *login)
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, call->body, moves ? all : url);
-    jw_key(&w, "registry");
-    jw_str(&w, login->url);
+    jw_put_str(&w, "registry", login->url);
     if (moves) {
-        jw_key(&w, "registry-user");
-        jw_str(&w, login->user);
-        jw_key(&w, "secrets");
-        jw_object(&w);
+        jw_put_str(&w, "registry-user", login->user);
+        jw_put_object(&w, "secrets");
         if (json_is(secrets, JSON_OBJECT))
             (void)jw_members(&w, secrets, password);
-        jw_key(&w, password[0]);
-        jw_str(&w, login->password);
+        jw_put_str(&w, password[0], login->password);
         jw_end(&w);
     }
     jw_end(&w);

@@ -14,35 +14,30 @@ static void write_time(struct json_writer *w, const char *key, uint64_t ms)
 {
     char text[TIMEFMT_SIZE];
     timefmt_iso_ms(ms, text);
-    jw_key(w, key);
-    jw_cstr(w, text);
+    jw_put_cstr(w, key, text);
 }
 
 static void write_id(struct json_writer *w, const char *key, uint32_t warehouse, uint64_t object)
 {
     char id[MANAGE_ID_SIZE];
     manage__id(warehouse, object, id);
-    jw_key(w, key);
-    jw_cstr(w, id);
+    jw_put_cstr(w, key, id);
 }
 
 static void write_dropped(struct json_writer *w, const struct catalog_dropped *dropped)
 {
     jw_object(w);
     write_id(w, "id", dropped->warehouse, dropped->id);
-    jw_key(w, "name");
-    jw_str(w, dropped->ident.name);
+    jw_put_str(w, "name", dropped->ident.name);
     jw_key(w, "namespace");
     catalog_levels_write(w, dropped->ident.levels, dropped->ident.level_count);
-    jw_key(w, "type");
-    jw_cstr(w, catalog_kind_of(dropped->kind)->name);
+    jw_put_cstr(w, "type", catalog_kind_of(dropped->kind)->name);
     write_id(w, "warehouse-id", dropped->warehouse, 0);
     write_time(w, "deleted-at", dropped->dropped_ms);
     write_time(w, "expiration-date", dropped->expires_ms);
-    jw_key(w, "purge");
-    jw_bool(w, dropped->purge);
-    jw_key(w, "expired-snapshots"); /* not the table itself, but the files of these */
-    jw_bool(w, dropped->is_snapshots);
+    jw_put_bool(w, "purge", dropped->purge);
+    jw_put_bool(w, "expired-snapshots",
+                dropped->is_snapshots); /* not the table itself, but the files of these */
     jw_end(w);
 }
 
@@ -62,8 +57,7 @@ status manage__dropped_list(struct manage_call *call)
                              &list, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "tabulars");
-    jw_array(&w);
+    jw_put_array(&w, "tabulars");
     for (size_t i = 0; i < count; i++)
         write_dropped(&w, &list[i]);
     jw_end(&w);
@@ -158,8 +152,7 @@ status manage__undrop(struct manage_call *call, struct catalog_context *context)
     TRY(targets_of(call, context, &warehouse, &iter));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "restored");
-    jw_array(&w);
+    jw_put_array(&w, "restored");
     while (json_next(&iter, NULL, &target))
         TRY(undrop_one(call, context, &warehouse, target, &w));
     jw_end(&w);
@@ -195,23 +188,16 @@ status manage__purges(struct manage_call *call)
                               &jobs, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "purges");
-    jw_array(&w);
+    jw_put_array(&w, "purges");
     for (size_t i = 0; i < count; i++) {
         jw_object(&w);
         write_id(&w, "id", warehouse.id, jobs[i].object_id);
-        jw_key(&w, "type");
-        jw_cstr(&w, catalog_kind_of(jobs[i].kind)->name);
-        jw_key(&w, "purge");
-        jw_bool(&w, jobs[i].purge);
-        jw_key(&w, "step");
-        jw_cstr(&w, catalog_purge_step_name(jobs[i].progress.step));
-        jw_key(&w, "position");
-        jw_u64(&w, jobs[i].progress.position);
-        jw_key(&w, "removed-files");
-        jw_u64(&w, jobs[i].progress.removed);
-        jw_key(&w, "has-left-files");
-        jw_bool(&w, jobs[i].progress.kept);
+        jw_put_cstr(&w, "type", catalog_kind_of(jobs[i].kind)->name);
+        jw_put_bool(&w, "purge", jobs[i].purge);
+        jw_put_cstr(&w, "step", catalog_purge_step_name(jobs[i].progress.step));
+        jw_put_u64(&w, "position", jobs[i].progress.position);
+        jw_put_u64(&w, "removed-files", jobs[i].progress.removed);
+        jw_put_bool(&w, "has-left-files", jobs[i].progress.kept);
         jw_end(&w);
     }
     jw_end(&w);

@@ -32,12 +32,9 @@ static void report(struct probe *probe, const char *name, const char *outcome, c
     struct json_writer *w = &probe->w;
     struct str text = storage_profile_redact(&probe->profile, &probe->arena, str_from(detail));
     jw_object(w);
-    jw_key(w, "name");
-    jw_cstr(w, name);
-    jw_key(w, "status");
-    jw_cstr(w, outcome);
-    jw_key(w, "detail");
-    jw_str(w, text);
+    jw_put_cstr(w, "name", name);
+    jw_put_cstr(w, "status", outcome);
+    jw_put_str(w, "detail", text);
     jw_end(w);
     if (strcmp(outcome, "fail") == 0)
         probe->has_failed = true;
@@ -255,14 +252,11 @@ status manage__validate(struct manage_call *call)
     arena_init(&probe.arena, allocator_heap(), ARENA_BYTES_MAX);
     json_writer_init(w, &call->answer);
     jw_object(w);
-    jw_key(w, "warehouse");
-    jw_str(w, probe.warehouse.name);
-    jw_key(w, "checks");
-    jw_array(w);
+    jw_put_str(w, "warehouse", probe.warehouse.name);
+    jw_put_array(w, "checks");
     run_checks(&probe);
     jw_end(w);
-    jw_key(w, "valid");
-    jw_bool(w, !probe.has_failed);
+    jw_put_bool(w, "valid", !probe.has_failed);
     jw_end(w);
     object_store_close(probe.store);
     arena_deinit(&probe.arena);

@@ -18,14 +18,10 @@ enum { UNDROP_SECONDS_MAX = 10 * 366 * 86400 };
 
 static void write_delete_profile(struct json_writer *w, const struct catalog_warehouse *warehouse)
 {
-    jw_key(w, "delete-profile");
-    jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, warehouse->undrop_ms > 0 ? "soft" : "hard");
-    if (warehouse->undrop_ms > 0) {
-        jw_key(w, "expiration-seconds");
-        jw_u64(w, warehouse->undrop_ms / 1000);
-    }
+    jw_put_object(w, "delete-profile");
+    jw_put_cstr(w, "type", warehouse->undrop_ms > 0 ? "soft" : "hard");
+    if (warehouse->undrop_ms > 0)
+        jw_put_u64(w, "expiration-seconds", warehouse->undrop_ms / 1000);
     jw_end(w);
 }
 
@@ -36,40 +32,26 @@ static void write_warehouse(struct json_writer *w, const struct catalog_warehous
     (void)storage_kind_of(warehouse->location, &kind);
     manage__id(warehouse->id, 0, id);
     jw_object(w);
-    jw_key(w, "id");
-    jw_cstr(w, id);
-    jw_key(w, "name");
-    jw_str(w, warehouse->name);
-    jw_key(w, "location");
-    jw_str(w, warehouse->location);
-    jw_key(w, "publish");
-    jw_cstr(w, warehouse->publish == PUBLISH_ASYNC ? "async" : "sync");
-    jw_key(w, "status");
-    jw_cstr(w, "active");
-    jw_key(w, "storage-type");
-    jw_cstr(w, storage_kind_name(kind));
+    jw_put_cstr(w, "id", id);
+    jw_put_str(w, "name", warehouse->name);
+    jw_put_str(w, "location", warehouse->location);
+    jw_put_cstr(w, "publish", warehouse->publish == PUBLISH_ASYNC ? "async" : "sync");
+    jw_put_cstr(w, "status", "active");
+    jw_put_cstr(w, "storage-type", storage_kind_name(kind));
     jw_key(w, "storage");
     if (warehouse->storage == NULL)
         jw_null(w);
     else
         jw_value(w, warehouse->storage);
-    jw_key(w, "has-secret");
-    jw_bool(w, warehouse->secret.size > 0);
-    jw_key(w, "storage-version");
-    jw_u64(w, warehouse->storage_version);
+    jw_put_bool(w, "has-secret", warehouse->secret.size > 0);
+    jw_put_u64(w, "storage-version", warehouse->storage_version);
     write_delete_profile(w, warehouse);
-    jw_key(w, "protected");
-    jw_bool(w, warehouse->is_protected);
-    jw_key(w, "scan-planning");
-    jw_cstr(w, warehouse->plans_scans ? "server" : "client");
-    jw_key(w, "metadata-compression");
-    jw_cstr(w, warehouse->gzips_metadata ? "gzip" : "none");
-    jw_key(w, "delta-log");
-    jw_bool(w, warehouse->has_delta_logs);
-    jw_key(w, "layout");
-    jw_cstr(w, warehouse->layout == LAYOUT_PLAIN ? "plain" : "unique");
-    jw_key(w, "shared-locations");
-    jw_bool(w, warehouse->shares_locations);
+    jw_put_bool(w, "protected", warehouse->is_protected);
+    jw_put_cstr(w, "scan-planning", warehouse->plans_scans ? "server" : "client");
+    jw_put_cstr(w, "metadata-compression", warehouse->gzips_metadata ? "gzip" : "none");
+    jw_put_bool(w, "delta-log", warehouse->has_delta_logs);
+    jw_put_cstr(w, "layout", warehouse->layout == LAYOUT_PLAIN ? "plain" : "unique");
+    jw_put_bool(w, "shared-locations", warehouse->shares_locations);
     jw_end(w);
 }
 
@@ -82,8 +64,7 @@ status manage__warehouses(struct manage_call *call, const char *name, manage_war
                                &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, name);
-    jw_array(&w);
+    jw_put_array(&w, name);
     for (size_t i = 0; i < count; i++) {
         struct access_object warehouse = access_warehouse_of(&all[i]);
         bool sees = false;
@@ -120,14 +101,10 @@ status manage__info(struct manage_call *call)
     struct json_writer w;
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "server");
-    jw_cstr(&w, "tarn");
-    jw_key(&w, "version");
-    jw_cstr(&w, TARN_VERSION);
-    jw_key(&w, "bootstrapped");
-    jw_bool(&w, true);
-    jw_key(&w, "default-warehouse");
-    jw_str(&w, call->api->options->default_warehouse);
+    jw_put_cstr(&w, "server", "tarn");
+    jw_put_cstr(&w, "version", TARN_VERSION);
+    jw_put_bool(&w, "bootstrapped", true);
+    jw_put_str(&w, "default-warehouse", call->api->options->default_warehouse);
     jw_end(&w);
     return OK;
 }

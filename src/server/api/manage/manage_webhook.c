@@ -21,33 +21,24 @@ static void write_hook(struct json_writer *w, const struct catalog_webhook *hook
 {
     const struct catalog_webhook_progress *progress = &hook->progress;
     jw_object(w);
-    jw_key(w, "name");
-    jw_str(w, hook->name);
-    jw_key(w, "url");
-    jw_str(w, hook->url);
-    if (hook->owner.size > 0) {
-        jw_key(w, "owner");
-        jw_str(w, hook->owner);
-    }
+    jw_put_str(w, "name", hook->name);
+    jw_put_str(w, "url", hook->url);
+    jw_put_nonempty(w, "owner", hook->owner);
     jw_key(w, "filter");
     if (hook->filter == NULL)
         jw_null(w);
     else
         jw_value(w, hook->filter);
-    jw_key(w, "allow-private-endpoint");
-    jw_bool(w, hook->allow_private);
-    jw_key(w, "status");
-    jw_cstr(w, hook->is_paused ? "paused" : progress->failures > 0 ? "failing" : "active");
-    jw_key(w, "delivered");
-    jw_u64(w, progress->delivered);
-    jw_key(w, "behind");
-    jw_bool(w, hook->has_news);
-    jw_key(w, "continuation-token");
-    jw_str(w, progress->token);
-    jw_key(w, "failures");
-    jw_u64(w, progress->failures);
-    jw_key(w, "error");
-    jw_str(w, progress->error);
+    jw_put_bool(w, "allow-private-endpoint", hook->allow_private);
+    jw_put_cstr(w, "status",
+                hook->is_paused          ? "paused"
+                : progress->failures > 0 ? "failing"
+                                         : "active");
+    jw_put_u64(w, "delivered", progress->delivered);
+    jw_put_bool(w, "behind", hook->has_news);
+    jw_put_str(w, "continuation-token", progress->token);
+    jw_put_u64(w, "failures", progress->failures);
+    jw_put_str(w, "error", progress->error);
     jw_end(w);
 }
 
@@ -63,8 +54,7 @@ status manage__webhooks(struct manage_call *call)
                              &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "webhooks");
-    jw_array(&w);
+    jw_put_array(&w, "webhooks");
     for (size_t i = 0; i < count; i++)
         write_hook(&w, &hooks[i]);
     jw_end(&w);
@@ -204,12 +194,8 @@ status manage__webhook_create(struct manage_call *call, struct catalog_context *
     TRY(catalog_webhook_create(context, &warehouse, &call->webhook));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, call->webhook.name);
-    if (call->secret_told.size > 0) {
-        jw_key(&w, "secret");
-        jw_str(&w, call->secret_told);
-    }
+    jw_put_str(&w, "name", call->webhook.name);
+    jw_put_nonempty(&w, "secret", call->secret_told);
     jw_end(&w);
     return OK;
 }

@@ -158,14 +158,10 @@ static struct str reserve_error_body(struct api_call *call, int http)
         .data = call->reserve, .capacity = sizeof(call->reserve), .max = sizeof(call->reserve)};
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "error");
-    jw_object(&w);
-    jw_key(&w, "message");
-    jw_cstr(&w, diag_message(&call->diag, call->result.code));
-    jw_key(&w, "type");
-    jw_cstr(&w, status_iceberg_type(call->result.code));
-    jw_key(&w, "code");
-    jw_i64(&w, http);
+    jw_put_object(&w, "error");
+    jw_put_cstr(&w, "message", diag_message(&call->diag, call->result.code));
+    jw_put_cstr(&w, "type", status_iceberg_type(call->result.code));
+    jw_put_i64(&w, "code", http);
     jw_end(&w);
     jw_end(&w);
     return text.failed == STATUS_OK ? buf_view(&text) : STR("{}");

@@ -125,44 +125,36 @@ static struct str endpoint_of(struct api_call *call, const struct table_place *p
     return buf.failed == STATUS_OK ? buf_view(&buf) : STR("");
 }
 
-static void member(struct json_writer *w, const char *key, struct str value)
-{
-    if (value.size == 0)
-        return;
-    jw_key(w, key);
-    jw_str(w, value);
-}
-
 static void write_address(struct json_writer *w, const struct storage_profile *profile)
 {
     struct str region = profile->region.size > 0 ? profile->region : STR("us-east-1");
-    member(w, "client.region", region);
-    member(w, "s3.region", region);
-    member(w, "s3.endpoint", profile->endpoint);
+    jw_put_nonempty(w, "client.region", region);
+    jw_put_nonempty(w, "s3.region", region);
+    jw_put_nonempty(w, "s3.endpoint", profile->endpoint);
     if (profile->path_style)
-        member(w, "s3.path-style-access", STR("true"));
+        jw_put_nonempty(w, "s3.path-style-access", STR("true"));
 }
 
 static void write_s3(struct json_writer *w, const struct table_place *place,
                      const struct vend_credentials *keys, struct str expires, struct str endpoint)
 {
     write_address(w, &place->profile);
-    member(w, "s3.access-key-id", keys->access_key_id);
-    member(w, "s3.secret-access-key", keys->secret_access_key);
-    member(w, "s3.session-token", keys->session_token);
-    member(w, "s3.session-token-expires-at-ms", expires);
+    jw_put_nonempty(w, "s3.access-key-id", keys->access_key_id);
+    jw_put_nonempty(w, "s3.secret-access-key", keys->secret_access_key);
+    jw_put_nonempty(w, "s3.session-token", keys->session_token);
+    jw_put_nonempty(w, "s3.session-token-expires-at-ms", expires);
     /* Java's code that refreshes credentials needs a session token in the answer. */
     if (keys->session_token.size > 0)
-        member(w, "client.refresh-credentials-endpoint", endpoint);
+        jw_put_nonempty(w, "client.refresh-credentials-endpoint", endpoint);
 }
 
 static void write_gcs(struct json_writer *w, const struct table_place *place,
                       const struct vend_credentials *keys, struct str expires, struct str endpoint)
 {
-    member(w, "gcs.service.host", place->profile.endpoint);
-    member(w, "gcs.oauth2.token", keys->session_token);
-    member(w, "gcs.oauth2.token-expires-at", expires);
-    member(w, "gcs.oauth2.refresh-credentials-endpoint", endpoint);
+    jw_put_nonempty(w, "gcs.service.host", place->profile.endpoint);
+    jw_put_nonempty(w, "gcs.oauth2.token", keys->session_token);
+    jw_put_nonempty(w, "gcs.oauth2.token-expires-at", expires);
+    jw_put_nonempty(w, "gcs.oauth2.refresh-credentials-endpoint", endpoint);
 }
 
 /* Clients look for the account by its name or by its host. */
@@ -181,10 +173,10 @@ static void write_adls(struct json_writer *w, struct arena *arena, const struct 
             arena_printf(arena, "adls.sas-token-expires-at-ms.%.*s", STR_ARG(names[i]));
         if (token.data == NULL || end.data == NULL)
             continue;
-        member(w, token.data, keys->session_token);
-        member(w, end.data, expires);
+        jw_put_nonempty(w, token.data, keys->session_token);
+        jw_put_nonempty(w, end.data, expires);
     }
-    member(w, "adls.refresh-credentials-endpoint", endpoint);
+    jw_put_nonempty(w, "adls.refresh-credentials-endpoint", endpoint);
 }
 
 static void write_keys(struct json_writer *w, struct api_call *call,
@@ -207,12 +199,10 @@ static void write_storage_credentials(struct json_writer *w, struct api_call *ca
                                       const struct table_place *place,
                                       const struct vend_credentials *keys)
 {
-    jw_key(w, "storage-credentials");
-    jw_array(w);
+    jw_put_array(w, "storage-credentials");
     if (keys != NULL) {
         jw_object(w);
-        jw_key(w, "prefix");
-        jw_str(w, call->response.table_location);
+        jw_put_str(w, "prefix", call->response.table_location);
         jw_key(w, "config");
         write_keys(w, call, place, keys);
         jw_end(w);
@@ -225,13 +215,12 @@ static void write_signing(struct json_writer *w, struct api_call *call,
                           const struct table_place *place)
 {
     struct str endpoint = endpoint_of(call, place, "sign");
-    jw_key(w, "config");
-    jw_object(w);
+    jw_put_object(w, "config");
     write_address(w, &place->profile);
-    member(w, "s3.remote-signing-enabled", STR("true"));
-    member(w, "s3.signer", STR("S3V4RestSigner"));
-    member(w, "s3.signer.endpoint", endpoint);
-    member(w, "signer.endpoint", endpoint);
+    jw_put_nonempty(w, "s3.remote-signing-enabled", STR("true"));
+    jw_put_nonempty(w, "s3.signer", STR("S3V4RestSigner"));
+    jw_put_nonempty(w, "s3.signer.endpoint", endpoint);
+    jw_put_nonempty(w, "signer.endpoint", endpoint);
     jw_end(w);
 }
 

@@ -156,8 +156,7 @@ static status name_metadata(struct work *work)
     json_writer_init(&w, &body);
     jw_object(&w);
     (void)jw_members(&w, call->request.body, replaced);
-    jw_key(&w, replaced[0]);
-    jw_str(&w, location);
+    jw_put_str(&w, replaced[0], location);
     jw_end(&w);
     return delta_parse_buf(&body, &work->diag, &call->request.body);
 }

@@ -178,8 +178,7 @@ static void new_header(struct json_writer *w, const struct signing *signing, con
 {
     if (value.size == 0 || str_eq(given(signing, name), value))
         return;
-    jw_key(w, name);
-    jw_array(w);
+    jw_put_array(w, name);
     jw_str(w, value);
     jw_end(w);
 }
@@ -192,10 +191,8 @@ static status write_answer(struct signing *signing)
     buf_init(&buf, call->exchange->arena, ANSWER_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "uri");
-    jw_str(&w, signing->wanted.uri);
-    jw_key(&w, "headers");
-    jw_object(&w);
+    jw_put_str(&w, "uri", signing->wanted.uri);
+    jw_put_object(&w, "headers");
     new_header(&w, signing, "authorization", signing->authorization);
     new_header(&w, signing, "x-amz-date", str_from(signing->date));
     new_header(&w, signing, "x-amz-content-sha256", signing->payload_hash);

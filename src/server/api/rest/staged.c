@@ -20,14 +20,10 @@ static status write_staging(struct api_call *call, const struct json **out)
     buf_init(&text, call->exchange->arena, BODY_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, call->request.ident.name);
-    jw_key(&w, "location");
-    jw_str(&w, call->request.staged_location);
-    jw_key(&w, "stage-create");
-    jw_bool(&w, true);
-    jw_key(&w, "schema");
-    jw_raw(&w, STR("{\"type\":\"struct\",\"fields\":[]}"));
+    jw_put_str(&w, "name", call->request.ident.name);
+    jw_put_str(&w, "location", call->request.staged_location);
+    jw_put_bool(&w, "stage-create", true);
+    jw_put_raw(&w, "schema", STR("{\"type\":\"struct\",\"fields\":[]}"));
     jw_end(&w);
     TRY(buf_finish(&text, "the staged table", &call->diag));
     return json_parse(call->exchange->arena, buf_view(&text), &limits, &call->diag, out);

@@ -50,10 +50,8 @@ static void answer_error(struct http_exchange *exchange, int code, const char *e
     struct buf body;
     struct json_writer w;
     begin(exchange, &body, &w);
-    jw_key(&w, "error");
-    jw_cstr(&w, error);
-    jw_key(&w, "error_description");
-    jw_cstr(&w, description);
+    jw_put_cstr(&w, "error", error);
+    jw_put_cstr(&w, "error_description", description);
     answer(exchange, code, &w);
 }
 
@@ -62,14 +60,10 @@ static void answer_token(struct http_exchange *exchange, struct str token, uint6
     struct buf body;
     struct json_writer w;
     begin(exchange, &body, &w);
-    jw_key(&w, "access_token");
-    jw_str(&w, token);
-    jw_key(&w, "token_type");
-    jw_cstr(&w, "bearer");
-    jw_key(&w, "issued_token_type");
-    jw_cstr(&w, "urn:ietf:params:oauth:token-type:access_token");
-    jw_key(&w, "expires_in");
-    jw_u64(&w, lifetime_s);
+    jw_put_str(&w, "access_token", token);
+    jw_put_cstr(&w, "token_type", "bearer");
+    jw_put_cstr(&w, "issued_token_type", "urn:ietf:params:oauth:token-type:access_token");
+    jw_put_u64(&w, "expires_in", lifetime_s);
     answer(exchange, 200, &w);
 }
 

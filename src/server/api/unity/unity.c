@@ -69,9 +69,8 @@ static status answer_config(struct api_call *call)
     struct json_writer *w = unity__begin(self);
 
     jw_object(w);
-    unity__put(w, "protocol-version", STR("1.0"));
-    jw_key(w, "endpoints");
-    jw_array(w);
+    jw_put_str(w, "protocol-version", STR("1.0"));
+    jw_put_array(w, "endpoints");
     for (size_t i = 0; i < COUNTOF(routes); i++) {
         struct str path = str_from(routes[i].path);
         if (!str_starts(path, STR("delta/")) || routes[i].answer == answer_config)
@@ -146,10 +145,10 @@ static struct str write_error(struct api_call *call, int *in_http)
     if (self->is_delta_api)
         return http_error_body(call->exchange->arena, name.http, name.type, message);
     jw_object(w);
-    unity__put(
+    jw_put_str(
         w, "error_code",
         str_from(self->table_id.size > 0 && name.http == 404 ? "TABLE_NOT_FOUND" : name.code));
-    unity__put(w, "message", str_from(message));
+    jw_put_str(w, "message", str_from(message));
     jw_end(w);
     return self->text.failed == STATUS_OK ? buf_view(&self->text) : STR("");
 }

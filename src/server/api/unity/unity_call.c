@@ -29,18 +29,6 @@ status unity__answer(struct unity_call *self)
     return buf_finish(&self->text, "the answer", &self->call.diag);
 }
 
-void unity__put(struct json_writer *w, const char *key, struct str value)
-{
-    jw_key(w, key);
-    jw_str(w, value);
-}
-
-void unity__put_number(struct json_writer *w, const char *key, int64_t value)
-{
-    jw_key(w, key);
-    jw_i64(w, value);
-}
-
 struct catalog_context unity__context(struct unity_call *self)
 {
     struct api_call *call = &self->call;

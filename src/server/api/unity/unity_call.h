@@ -44,8 +44,6 @@ status unity__names_of_body(struct unity_call *self, const char *schema, const c
 struct json_writer *unity__begin(struct unity_call *self);
 status unity__send(struct unity_call *self);
 status unity__answer(struct unity_call *self);
-void unity__put(struct json_writer *w, const char *key, struct str value);
-void unity__put_number(struct json_writer *w, const char *key, int64_t value);
 struct catalog_context unity__context(struct unity_call *self);
 
 /* --- unity_names.c: catalogs, schemas and lists --- */

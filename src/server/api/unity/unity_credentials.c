@@ -33,22 +33,20 @@ static void write_list(struct unity_call *self, struct str location, const struc
     const struct vend_credentials *keys = &given->keys;
     struct json_writer *w = &self->w;
 
-    jw_key(w, "storage-credentials");
-    jw_array(w);
+    jw_put_array(w, "storage-credentials");
     jw_object(w);
-    unity__put(w, "prefix", location);
-    unity__put(w, "operation",
+    jw_put_str(w, "prefix", location);
+    jw_put_str(w, "operation",
                (self->call.access.on_table & writes) != 0 ? STR("READ_WRITE") : STR("READ"));
     if (given->kind != STORAGE_FILE)
-        unity__put_number(w, "expiration-time-ms", (int64_t)keys->expires_ms);
-    jw_key(w, "config");
-    jw_object(w);
+        jw_put_i64(w, "expiration-time-ms", (int64_t)keys->expires_ms);
+    jw_put_object(w, "config");
     if (given->kind == STORAGE_S3) {
-        unity__put(w, "s3.access-key-id", keys->access_key_id);
-        unity__put(w, "s3.secret-access-key", keys->secret_access_key);
+        jw_put_str(w, "s3.access-key-id", keys->access_key_id);
+        jw_put_str(w, "s3.secret-access-key", keys->secret_access_key);
     }
     if (given->kind != STORAGE_FILE && keys->session_token.size > 0)
-        unity__put(w,
+        jw_put_str(w,
                    given->kind == STORAGE_S3    ? "s3.session-token"
                    : given->kind == STORAGE_GCS ? "gcs.oauth-token"
                                                 : "azure.sas-token",
@@ -63,19 +61,19 @@ static void write_older(struct json_writer *w, struct str location, const struct
     const struct vend_credentials *keys = &given->keys;
     bool is_s3 = given->kind == STORAGE_S3, is_google = given->kind == STORAGE_GCS;
 
-    unity__put(w, "url", location);
+    jw_put_str(w, "url", location);
     if (given->kind == STORAGE_FILE)
         return;
-    unity__put_number(w, "expiration_time", (int64_t)keys->expires_ms);
+    jw_put_i64(w, "expiration_time", (int64_t)keys->expires_ms);
     jw_key(w, is_s3       ? "aws_temp_credentials"
               : is_google ? "gcp_oauth_token"
                           : "azure_user_delegation_sas");
     jw_object(w);
     if (is_s3) {
-        unity__put(w, "access_key_id", keys->access_key_id);
-        unity__put(w, "secret_access_key", keys->secret_access_key);
+        jw_put_str(w, "access_key_id", keys->access_key_id);
+        jw_put_str(w, "secret_access_key", keys->secret_access_key);
     }
-    unity__put(w,
+    jw_put_str(w,
                is_s3       ? "session_token"
                : is_google ? "oauth_token"
                            : "sas_token",
@@ -175,23 +173,21 @@ status unity__staging(struct api_call *call)
     TRY(get_keys(self, &keys));
     TRY(remember_staging(self));
     jw_object(unity__begin(self));
-    unity__put(w, "table-id", call->delta.uuid);
-    unity__put(w, "table-type", STR("MANAGED"));
-    unity__put(w, "location", call->response.table_location);
+    jw_put_str(w, "table-id", call->delta.uuid);
+    jw_put_str(w, "table-type", STR("MANAGED"));
+    jw_put_str(w, "location", call->response.table_location);
     write_list(self, call->response.table_location, &keys);
-    jw_key(w, "required-protocol");
-    jw_raw(w, STR("{\"min-reader-version\":3,\"min-writer-version\":7,"
-                  "\"reader-features\":[\"catalogManaged\",\"vacuumProtocolCheck\"],"
-                  "\"writer-features\":[\"catalogManaged\",\"vacuumProtocolCheck\","
-                  "\"inCommitTimestamp\"]}"));
-    jw_key(w, "required-properties");
-    jw_object(w);
-    unity__put(w, DELTA_TABLE_ID, call->delta.uuid);
-    unity__put(w, "delta.enableInCommitTimestamps", STR("true"));
+    jw_put_raw(w, "required-protocol",
+               STR("{\"min-reader-version\":3,\"min-writer-version\":7,"
+                   "\"reader-features\":[\"catalogManaged\",\"vacuumProtocolCheck\"],"
+                   "\"writer-features\":[\"catalogManaged\",\"vacuumProtocolCheck\","
+                   "\"inCommitTimestamp\"]}"));
+    jw_put_object(w, "required-properties");
+    jw_put_str(w, DELTA_TABLE_ID, call->delta.uuid);
+    jw_put_str(w, "delta.enableInCommitTimestamps", STR("true"));
     jw_end(w);
-    jw_key(w, "suggested-properties");
-    jw_raw(
-        w,
+    jw_put_raw(
+        w, "suggested-properties",
         STR("{\"delta.enableRowTracking\":\"false\",\"delta.enableDeletionVectors\":\"false\"}"));
     jw_end(w);
     return unity__answer(self);

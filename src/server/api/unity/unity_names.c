@@ -18,8 +18,7 @@ static status parse_response(struct unity_call *self, const struct json **out)
 static void begin_list(struct unity_call *self, const char *name)
 {
     jw_object(unity__begin(self));
-    jw_key(&self->w, name);
-    jw_array(&self->w);
+    jw_put_array(&self->w, name);
 }
 
 static status end_list(struct unity_call *self, const struct json *page)
@@ -27,8 +26,7 @@ static status end_list(struct unity_call *self, const struct json *page)
     struct str token = delta_text(page, "next-page-token");
 
     jw_end(&self->w);
-    if (token.size > 0)
-        unity__put(&self->w, "next_page_token", token);
+    jw_put_nonempty(&self->w, "next_page_token", token);
     jw_end(&self->w);
     return unity__answer(self);
 }
@@ -60,12 +58,11 @@ status unity__parse_list(struct unity_call *self)
 static void write_catalog(struct json_writer *w, struct str name)
 {
     jw_object(w);
-    unity__put(w, "name", name);
-    unity__put(w, "id", name);
-    unity__put_number(w, "created_at", 0);
-    unity__put_number(w, "updated_at", 0);
-    jw_key(w, "properties");
-    jw_raw(w, STR("{}"));
+    jw_put_str(w, "name", name);
+    jw_put_str(w, "id", name);
+    jw_put_i64(w, "created_at", 0);
+    jw_put_i64(w, "updated_at", 0);
+    jw_put_raw(w, "properties", STR("{}"));
     jw_end(w);
 }
 
@@ -110,16 +107,15 @@ static status write_schema(struct unity_call *self, struct str name, const struc
     if (full.data == NULL)
         return delta_exhausted(&self->call.diag);
     jw_object(w);
-    unity__put(w, "name", name);
-    unity__put(w, "catalog_name", catalog);
-    unity__put(w, "full_name", full);
-    unity__put(w, "schema_id", full);
-    unity__put_number(w, "created_at", 0);
-    unity__put_number(w, "updated_at", 0);
+    jw_put_str(w, "name", name);
+    jw_put_str(w, "catalog_name", catalog);
+    jw_put_str(w, "full_name", full);
+    jw_put_str(w, "schema_id", full);
+    jw_put_i64(w, "created_at", 0);
+    jw_put_i64(w, "updated_at", 0);
     if (json_get(properties, "comment") != NULL)
-        unity__put(w, "comment", delta_text(properties, "comment"));
-    jw_key(w, "properties");
-    jw_object(w);
+        jw_put_str(w, "comment", delta_text(properties, "comment"));
+    jw_put_object(w, "properties");
     (void)jw_members(w, properties, NULL);
     jw_end(w);
     jw_end(w);
@@ -135,18 +131,16 @@ status unity__parse_schema(struct unity_call *self)
     TRY(unity__names_of_body(self, "name", NULL));
     self->call.request.ident.level_count = 0;
     jw_object(w);
-    jw_key(w, "namespace");
-    jw_array(w);
+    jw_put_array(w, "namespace");
     jw_str(w, self->schema);
     jw_end(w);
-    jw_key(w, "properties");
-    jw_object(w);
+    jw_put_object(w, "properties");
     if (json_is(properties, JSON_OBJECT))
         (void)jw_members(w, properties, own);
     if (delta_text(self->sent, "comment").size > 0)
-        unity__put(w, "comment", delta_text(self->sent, "comment"));
+        jw_put_str(w, "comment", delta_text(self->sent, "comment"));
     if (delta_text(self->sent, "storage_root").size > 0)
-        unity__put(w, "location", delta_text(self->sent, "storage_root"));
+        jw_put_str(w, "location", delta_text(self->sent, "storage_root"));
     jw_end(w);
     jw_end(w);
     return unity__send(self);

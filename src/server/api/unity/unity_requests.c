@@ -20,13 +20,10 @@ static status stage(struct unity_call *self)
     struct json_writer *w = unity__begin(self);
 
     jw_object(w);
-    unity__put(w, "name", self->staged.name);
-    if (self->staged.location.size > 0)
-        unity__put(w, "location", self->staged.location);
-    jw_key(w, "stage-create");
-    jw_bool(w, true);
-    jw_key(w, "schema");
-    jw_raw(w, STR(ONE_COLUMN));
+    jw_put_str(w, "name", self->staged.name);
+    jw_put_nonempty(w, "location", self->staged.location);
+    jw_put_bool(w, "stage-create", true);
+    jw_put_raw(w, "schema", STR(ONE_COLUMN));
     jw_end(w);
     return unity__send(self);
 }
@@ -68,8 +65,8 @@ static status register_folder(struct unity_call *self, struct str folder)
         return delta_exhausted(&self->call.diag);
     request->op = CATALOG_TABLE_REGISTER;
     jw_object(w);
-    unity__put(w, "name", request->ident.name);
-    unity__put(w, "metadata-location", folder);
+    jw_put_str(w, "name", request->ident.name);
+    jw_put_str(w, "metadata-location", folder);
     jw_end(w);
     return unity__send(self);
 }
@@ -176,13 +173,11 @@ static void write_name(struct unity_call *self, const char *key, struct str name
 {
     struct json_writer *w = &self->w;
 
-    jw_key(w, key);
-    jw_object(w);
-    jw_key(w, "namespace");
-    jw_array(w);
+    jw_put_object(w, key);
+    jw_put_array(w, "namespace");
     jw_str(w, self->schema);
     jw_end(w);
-    unity__put(w, "name", name);
+    jw_put_str(w, "name", name);
     jw_end(w);
 }
 

@@ -26,8 +26,7 @@ static void write_properties(struct unity_call *self, const struct delta_state *
     struct buf *out = &self->text;
     struct str key, name;
 
-    jw_key(&self->w, "properties");
-    jw_raw(&self->w, STR("{"));
+    jw_put_raw(&self->w, "properties", STR("{"));
     for (size_t i = 0; i < COUNTOF(versions); i++)
         buf_printf(out, "%s\"delta.%s\":\"%" PRId64 "\"", i > 0 ? "," : "", versions[i],
                    delta_number(state->protocol, versions[i], 1));
@@ -99,16 +98,15 @@ static void write_type(const struct json *type, struct buf *out)
 
 static void write_commits(struct json_writer *w, const struct catalog_delta_log *log)
 {
-    jw_key(w, "commits");
-    jw_array(w);
+    jw_put_array(w, "commits");
     for (size_t i = log->commit_count; i-- > 0 && log->mode == DELTA_BY_CATALOG;) {
         const struct catalog_delta_commit *commit = &log->commits[i];
         jw_object(w);
-        unity__put_number(w, "version", commit->version);
-        unity__put_number(w, "timestamp", commit->timestamp_ms);
-        unity__put(w, "file-name", commit->file);
-        unity__put_number(w, "file-size", (int64_t)commit->size_bytes);
-        unity__put_number(w, "file-modification-timestamp", commit->timestamp_ms);
+        jw_put_i64(w, "version", commit->version);
+        jw_put_i64(w, "timestamp", commit->timestamp_ms);
+        jw_put_str(w, "file-name", commit->file);
+        jw_put_i64(w, "file-size", (int64_t)commit->size_bytes);
+        jw_put_i64(w, "file-modification-timestamp", commit->timestamp_ms);
         jw_end(w);
     }
     jw_end(w);
@@ -125,26 +123,22 @@ static status write_loaded(struct unity_call *self, const struct catalog_delta_l
     if (etag.data == NULL)
         return delta_exhausted(&self->call.diag);
     jw_object(w);
-    jw_key(w, "metadata");
-    jw_object(w);
-    unity__put(w, "etag", etag);
-    unity__put(w, "table-type", type_of(log));
-    unity__put(w, "table-uuid", log->uuid);
-    unity__put(w, "location", log->location);
-    unity__put_number(w, "created-time", delta_number(metadata, "createdTime", 0));
-    unity__put_number(w, "updated-time", log->updated_ms);
-    jw_key(w, "columns");
-    jw_raw(w, STR(" "));
+    jw_put_object(w, "metadata");
+    jw_put_str(w, "etag", etag);
+    jw_put_str(w, "table-type", type_of(log));
+    jw_put_str(w, "table-uuid", log->uuid);
+    jw_put_str(w, "location", log->location);
+    jw_put_i64(w, "created-time", delta_number(metadata, "createdTime", 0));
+    jw_put_i64(w, "updated-time", log->updated_ms);
+    jw_put_raw(w, "columns", STR(" "));
     write_type(schema, &self->text);
-    if (json_is(partitions, JSON_ARRAY)) {
-        jw_key(w, "partition-columns");
-        jw_value(w, partitions);
-    }
+    if (json_is(partitions, JSON_ARRAY))
+        jw_put_value(w, "partition-columns", partitions);
     write_properties(self, &log->state);
     jw_end(w);
     write_commits(w, log);
     if (log->mode == DELTA_BY_CATALOG)
-        unity__put_number(w, "latest-table-version", log->state.version);
+        jw_put_i64(w, "latest-table-version", log->state.version);
     jw_end(w);
     return OK;
 }
@@ -192,12 +186,11 @@ static void write_type_name(struct json_writer *w, const struct json *type, stru
     buf_clear(text);
     for (size_t i = 0; i < word.size; i++)
         buf_byte(text, word.data[i] >= 'a' ? (char)(word.data[i] - 'a' + 'A') : word.data[i]);
-    unity__put(w, "type_name", buf_view(text));
+    jw_put_str(w, "type_name", buf_view(text));
     (void)str_split(&name, ',', &precision);
-    unity__put_number(w, "type_precision", str_to_i64(str_trim(precision), &number) ? number : 0);
+    jw_put_i64(w, "type_precision", str_to_i64(str_trim(precision), &number) ? number : 0);
     name.size -= name.size > 0;
-    unity__put_number(w, "type_scale",
-                      name.size > 0 && str_to_i64(str_trim(name), &number) ? number : 0);
+    jw_put_i64(w, "type_scale", name.size > 0 && str_to_i64(str_trim(name), &number) ? number : 0);
 }
 
 static void write_column(struct json_writer *w, const struct json *field,
@@ -208,22 +201,20 @@ static void write_column(struct json_writer *w, const struct json *field,
     bool is_nullable = true;
     int64_t at = 0;
 
-    unity__put(w, "name", delta_text(field, "name"));
+    jw_put_str(w, "name", delta_text(field, "name"));
     buf_clear(text);
     write_type_text(type, text);
-    unity__put(w, "type_text", buf_view(text));
+    jw_put_str(w, "type_text", buf_view(text));
     buf_clear(text);
     json_write(text, field);
-    unity__put(w, "type_json", buf_view(text));
+    jw_put_str(w, "type_json", buf_view(text));
     write_type_name(w, type, text);
     (void)json_as_bool(json_get(field, "nullable"), &is_nullable);
-    jw_key(w, "nullable");
-    jw_bool(w, is_nullable);
-    if (comment.size > 0)
-        unity__put(w, "comment", comment);
+    jw_put_bool(w, "nullable", is_nullable);
+    jw_put_nonempty(w, "comment", comment);
     for (struct json_iter iter = json_iter(partitions); json_next(&iter, NULL, &one); at++)
         if (json_equal(one, json_get(field, "name")))
-            unity__put_number(w, "partition_index", at);
+            jw_put_i64(w, "partition_index", at);
 }
 
 status unity__write_info(struct unity_call *self, struct str name,
@@ -237,25 +228,24 @@ status unity__write_info(struct unity_call *self, struct str name,
     TRY(schema_of(log, scratch, &self->call.diag, &schema));
     buf_init(&text, scratch, SIZE_MAX);
     jw_object(w);
-    unity__put(w, "name", name);
-    unity__put(w, "catalog_name", self->call.request.warehouse);
-    unity__put(w, "schema_name", self->schema);
-    unity__put(w, "table_type", type_of(log));
-    unity__put(w, "table_id", log->uuid);
-    unity__put(w, "data_source_format", STR("DELTA"));
-    unity__put(w, "storage_location", log->location);
-    unity__put_number(w, "created_at", delta_number(metadata, "createdTime", 0));
-    unity__put_number(w, "updated_at", log->updated_ms);
+    jw_put_str(w, "name", name);
+    jw_put_str(w, "catalog_name", self->call.request.warehouse);
+    jw_put_str(w, "schema_name", self->schema);
+    jw_put_str(w, "table_type", type_of(log));
+    jw_put_str(w, "table_id", log->uuid);
+    jw_put_str(w, "data_source_format", STR("DELTA"));
+    jw_put_str(w, "storage_location", log->location);
+    jw_put_i64(w, "created_at", delta_number(metadata, "createdTime", 0));
+    jw_put_i64(w, "updated_at", log->updated_ms);
     if (delta_text(metadata, "description").size > 0)
-        unity__put(w, "comment", delta_text(metadata, "description"));
+        jw_put_str(w, "comment", delta_text(metadata, "description"));
     write_properties(self, &log->state);
-    jw_key(w, "columns");
-    jw_array(w);
+    jw_put_array(w, "columns");
     for (struct json_iter iter = json_iter(json_get(schema, "fields"));
          json_next(&iter, NULL, &field);) {
         jw_object(w);
         write_column(w, field, json_get(metadata, "partitionColumns"), &text);
-        unity__put_number(w, "position", position++);
+        jw_put_i64(w, "position", position++);
         jw_end(w);
     }
     jw_end(w);

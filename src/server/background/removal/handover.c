@@ -116,22 +116,15 @@ static status write_input(const struct question *question, struct jobs_context *
     buf_init(&input, jobs->arena, JOBS_INPUT_MAX);
     json_writer_init(&w, &input);
     jw_object(&w);
-    jw_key(&w, "warehouse");
-    jw_str(&w, handover->referenced->warehouse->name);
+    jw_put_str(&w, "warehouse", handover->referenced->warehouse->name);
     if (handover->table != 0)
         catalog_ident_write(&w, &handover->ident, "table");
-    jw_key(&w, "find");
-    jw_cstr(&w, find_names[question->find]);
-    jw_key(&w, "root");
-    jw_str(&w, handover->referenced->warehouse->location);
-    if (handover->table == 0 && endpoint != NULL) {
-        jw_key(&w, "endpoint");
-        jw_value(&w, endpoint);
-    }
-    if (question->find == HANDOVER_ORPHANS) {
-        jw_key(&w, "folder");
-        jw_str(&w, handover->folder);
-    }
+    jw_put_cstr(&w, "find", find_names[question->find]);
+    jw_put_str(&w, "root", handover->referenced->warehouse->location);
+    if (handover->table == 0 && endpoint != NULL)
+        jw_put_value(&w, "endpoint", endpoint);
+    if (question->find == HANDOVER_ORPHANS)
+        jw_put_str(&w, "folder", handover->folder);
     jw_end(&w);
     *out = buf_view(&input);
     return buf_finish(&input, "the input of a task", jobs->diag);

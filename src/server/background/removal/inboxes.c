@@ -95,21 +95,16 @@ static status write_sources(struct inbox *inbox, uint64_t from, struct diag *dia
     size_t end = u64_min(from + INBOX_REQUEST_MAX, inbox->source_count);
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "sources");
-    jw_array(&w);
+    jw_put_array(&w, "sources");
     for (size_t i = from; i < end; i++) {
         const struct inbox_source *source = &inbox->sources[i];
         jw_object(&w);
-        jw_key(&w, "location");
-        jw_str(&w, source->file.location);
-        jw_key(&w, "type");
-        jw_cstr(&w, source->file.kind == CATALOG_FILE_MANIFEST ? "manifest" : "manifest-list");
-        jw_key(&w, "needed");
-        jw_bool(&w, source->is_needed);
-        jw_key(&w, "total-data-files");
-        jw_u64(&w, source->file.total_data_files);
-        jw_key(&w, "total-delete-files");
-        jw_u64(&w, source->file.total_delete_files);
+        jw_put_str(&w, "location", source->file.location);
+        jw_put_cstr(&w, "type",
+                    source->file.kind == CATALOG_FILE_MANIFEST ? "manifest" : "manifest-list");
+        jw_put_bool(&w, "needed", source->is_needed);
+        jw_put_u64(&w, "total-data-files", source->file.total_data_files);
+        jw_put_u64(&w, "total-delete-files", source->file.total_delete_files);
         jw_end(&w);
     }
     jw_end(&w);
