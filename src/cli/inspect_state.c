@@ -157,18 +157,14 @@ static void print_row(struct cli *cli, struct arena *scratch, struct str key, st
     hex_append(&hex, rest.data, rest.size);
     json_writer_init(&w, &line);
     jw_object(&w);
-    jw_key(&w, "part");
-    jw_cstr(&w, part);
-    jw_key(&w, "key");
-    jw_str(&w, buf_view(&hex));
+    jw_put_cstr(&w, "part", part);
+    jw_put_str(&w, "key", buf_view(&hex));
     if (is_ok(json_parse(scratch, value, &limits, &diag, &json))) {
-        jw_key(&w, "value");
-        jw_value(&w, json);
+        jw_put_value(&w, "value", json);
     } else {
         buf_clear(&hex);
         hex_append(&hex, value.data, value.size);
-        jw_key(&w, "bytes");
-        jw_str(&w, buf_view(&hex));
+        jw_put_str(&w, "bytes", buf_view(&hex));
     }
     jw_end(&w);
     buf_byte(&line, '\n');

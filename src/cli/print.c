@@ -324,12 +324,9 @@ bool print_confirm(struct cli *cli, const char *action, const char *name, int *o
 void print_done_members(struct cli *cli, const char *action, const char *object,
                         struct json_writer *w)
 {
-    jw_key(w, "done");
-    jw_cstr(w, action);
-    jw_key(w, "object");
-    jw_cstr(w, object);
-    jw_key(w, "dry-run");
-    jw_bool(w, cli->dry_run);
+    jw_put_cstr(w, "done", action);
+    jw_put_cstr(w, "object", object);
+    jw_put_bool(w, "dry-run", cli->dry_run);
 }
 
 int print_done(struct cli *cli, const char *action, const char *object)

@@ -190,35 +190,27 @@ static status write_task(struct cli *cli, const struct table_task *task, const s
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "kind");
-    jw_cstr(&w, task->kind);
-    jw_key(&w, "queue");
-    jw_cstr(&w, args_has(cli->args, "queue") ? args_get(cli->args, "queue")
+    jw_put_cstr(&w, "kind", task->kind);
+    jw_put_cstr(&w, "queue",
+                args_has(cli->args, "queue") ? args_get(cli->args, "queue")
                                              : jobs_kind_queue(str_from(task->kind)));
     TRY(task_write_needs(cli, &w, diag));
-    jw_key(&w, "band");
-    jw_cstr(&w, "interactive");
-    jw_key(&w, "input");
-    jw_object(&w);
-    jw_key(&w, "warehouse");
-    jw_cstr(&w, warehouse != NULL ? warehouse : "");
+    jw_put_cstr(&w, "band", "interactive");
+    jw_put_object(&w, "input");
+    jw_put_cstr(&w, "warehouse", warehouse != NULL ? warehouse : "");
     if (is_table) {
         client_write_name(&w, name, "table");
     } else {
-        jw_key(&w, "namespace");
-        jw_array(&w);
+        jw_put_array(&w, "namespace");
         for (size_t i = 0; i < name->count; i++)
             jw_str(&w, name->levels[i]);
         jw_end(&w);
     }
     if (task->write != NULL)
         TRY(task->write(cli, &w, diag));
-    if (is_confirmed) {
-        jw_key(&w, RETENTION_CONFIRMATION);
-        jw_bool(&w, true);
-    }
-    jw_key(&w, "dry-run");
-    jw_bool(&w, cli->dry_run);
+    if (is_confirmed)
+        jw_put_bool(&w, RETENTION_CONFIRMATION, true);
+    jw_put_bool(&w, "dry-run", cli->dry_run);
     jw_end(&w);
     jw_end(&w);
     return buf_finish(out, "the task", diag);

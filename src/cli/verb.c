@@ -247,12 +247,10 @@ int verb_rename(struct cli *cli, const char *kind)
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "source");
-    jw_object(&w);
+    jw_put_object(&w, "source");
     client_write_name(&w, &source, "name");
     jw_end(&w);
-    jw_key(&w, "destination");
-    jw_object(&w);
+    jw_put_object(&w, "destination");
     client_write_name(&w, &target, "name");
     jw_end(&w);
     jw_end(&w);

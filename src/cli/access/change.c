@@ -36,16 +36,10 @@ static void write_change(struct json_writer *w, const struct change *change)
 {
     const struct statement *statement = &change->statement;
     jw_object(w);
-    jw_key(w, "action");
-    jw_cstr(w, actions[change->action].name);
-    if (change->action >= CHANGE_CREATE_ROLE) {
-        jw_key(w, "role");
-        jw_str(w, change->role);
-    }
-    if (statement->subject.size > 0) {
-        jw_key(w, "subject");
-        jw_str(w, statement->subject);
-    }
+    jw_put_cstr(w, "action", actions[change->action].name);
+    if (change->action >= CHANGE_CREATE_ROLE)
+        jw_put_str(w, "role", change->role);
+    jw_put_nonempty(w, "subject", statement->subject);
     if (statement->privileges != 0) {
         jw_key(w, "privileges");
         privileges_write(w, statement->privileges);
@@ -54,14 +48,10 @@ static void write_change(struct json_writer *w, const struct change *change)
         jw_key(w, "on");
         scope_write(w, statement->on);
     }
-    if (statement->has_option) {
-        jw_key(w, "grant-option");
-        jw_bool(w, true);
-    }
-    if (change->action == CHANGE_MANAGE || change->action == CHANGE_UNMANAGE) {
-        jw_key(w, "managed");
-        jw_bool(w, change->action == CHANGE_MANAGE);
-    }
+    if (statement->has_option)
+        jw_put_bool(w, "grant-option", true);
+    if (change->action == CHANGE_MANAGE || change->action == CHANGE_UNMANAGE)
+        jw_put_bool(w, "managed", change->action == CHANGE_MANAGE);
     if (!condition_is_empty(&statement->condition)) {
         jw_key(w, "condition");
         condition_write(w, &statement->condition);
@@ -76,15 +66,12 @@ struct str change_request(struct cli *cli, const struct change *changes, size_t 
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "changes");
-    jw_array(&w);
+    jw_put_array(&w, "changes");
     for (size_t i = 0; i < count; i++)
         write_change(&w, &changes[i]);
     jw_end(&w);
-    jw_key(&w, "dry-run");
-    jw_bool(&w, cli->dry_run);
-    jw_key(&w, "as-written");
-    jw_bool(&w, args_has(cli->args, "as-written"));
+    jw_put_bool(&w, "dry-run", cli->dry_run);
+    jw_put_bool(&w, "as-written", args_has(cli->args, "as-written"));
     jw_end(&w);
     return buf_view(&body);
 }
@@ -137,14 +124,10 @@ static void print_as_json(struct cli *cli, const char *done, struct str object, 
     buf_init(&text, cli->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "done");
-    jw_cstr(&w, done);
-    jw_key(&w, "object");
-    jw_str(&w, object);
-    jw_key(&w, "changed");
-    jw_u64(&w, changed);
-    jw_key(&w, "dry-run");
-    jw_bool(&w, cli->dry_run);
+    jw_put_cstr(&w, "done", done);
+    jw_put_str(&w, "object", object);
+    jw_put_u64(&w, "changed", changed);
+    jw_put_bool(&w, "dry-run", cli->dry_run);
     jw_end(&w);
     print_json(cli, buf_view(&text));
 }

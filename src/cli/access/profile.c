@@ -153,18 +153,14 @@ void profile_log_out(struct profile *profile)
 
 static void write_profile(struct json_writer *w, struct profile *profile)
 {
-    jw_key(w, profile->name);
-    jw_object(w);
+    jw_put_object(w, profile->name);
     for (size_t i = 0; i < COUNTOF(texts); i++) {
         if (*text_of(profile, i) == NULL)
             continue;
-        jw_key(w, texts[i].key);
-        jw_cstr(w, *text_of(profile, i));
+        jw_put_cstr(w, texts[i].key, *text_of(profile, i));
     }
-    if (profile->renew_ms != 0) {
-        jw_key(w, "expires-ms");
-        jw_u64(w, profile->renew_ms);
-    }
+    if (profile->renew_ms != 0)
+        jw_put_u64(w, "expires-ms", profile->renew_ms);
     jw_end(w);
 }
 
@@ -194,12 +190,9 @@ static status write_all(const struct profiles *profiles, struct diag *diag)
     buf_init(&text, profiles->arena, FILE_BYTES_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    if (profiles->current != NULL) {
-        jw_key(&w, "current");
-        jw_cstr(&w, profiles->current);
-    }
-    jw_key(&w, "profiles");
-    jw_object(&w);
+    if (profiles->current != NULL)
+        jw_put_cstr(&w, "current", profiles->current);
+    jw_put_object(&w, "profiles");
     for (size_t i = 0; i < profiles->count; i++)
         write_profile(&w, &profiles->all[i]);
     jw_end(&w);

@@ -25,8 +25,7 @@ static void write_roles(struct json_writer *w, const struct rights *rights)
     size_t member = 0;
     while (member < rights->count && rights->facts[member].action != CHANGE_ADD_MEMBER)
         member++;
-    jw_key(w, "roles");
-    jw_object(w);
+    jw_put_object(w, "roles");
     for (size_t i = 0; i < rights->count; i++) {
         if (rights->facts[i].action != CHANGE_CREATE_ROLE)
             continue;
@@ -39,51 +38,40 @@ static void write_roles(struct json_writer *w, const struct rights *rights)
     jw_end(w);
 }
 
-static void write_text(struct json_writer *w, const char *key, struct str text)
-{
-    if (text.size == 0)
-        return;
-    jw_key(w, key);
-    jw_str(w, text);
-}
-
 static void write_entry(struct json_writer *w, struct arena *arena, const struct change *fact)
 {
     const struct statement *statement = &fact->statement;
     const struct condition *condition = &statement->condition;
     jw_object(w);
     if (fact->action == CHANGE_MANAGE) {
-        write_text(w, "namespace", scope_name(arena, statement->on));
+        jw_put_nonempty(w, "namespace", scope_name(arena, statement->on));
     } else {
         jw_key(w, "to");
         write_subject(w, statement->subject);
         jw_key(w, "privileges");
         privileges_write(w, statement->privileges);
-        write_text(w, "on", scope_words(arena, statement->on));
+        jw_put_nonempty(w, "on", scope_words(arena, statement->on));
     }
     if (scope_is_in_warehouse(statement->on))
-        write_text(w, "warehouse", statement->on->warehouse);
-    if (statement->has_option) {
-        jw_key(w, "grant-option");
-        jw_bool(w, true);
-    }
+        jw_put_nonempty(w, "warehouse", statement->on->warehouse);
+    if (statement->has_option)
+        jw_put_bool(w, "grant-option", true);
     if (condition->from_ms != 0)
-        write_text(w, "from", moment_text(arena, condition->from_ms));
+        jw_put_nonempty(w, "from", moment_text(arena, condition->from_ms));
     if (condition->until_ms != 0)
-        write_text(w, "until", moment_text(arena, condition->until_ms));
-    write_text(w, "network", condition->network);
+        jw_put_nonempty(w, "until", moment_text(arena, condition->until_ms));
+    jw_put_nonempty(w, "network", condition->network);
     if (condition->property.size > 0)
-        write_text(w, "if-property",
-                   arena_printf(arena, "%.*s=%.*s", STR_ARG(condition->property),
-                                STR_ARG(condition->value)));
+        jw_put_nonempty(w, "if-property",
+                        arena_printf(arena, "%.*s=%.*s", STR_ARG(condition->property),
+                                     STR_ARG(condition->value)));
     jw_end(w);
 }
 
 static void write_entries(struct json_writer *w, struct arena *arena, const char *key,
                           const struct rights *rights, enum change_action action)
 {
-    jw_key(w, key);
-    jw_array(w);
+    jw_put_array(w, key);
     for (size_t i = 0; i < rights->count; i++)
         if (rights->facts[i].action == action)
             write_entry(w, arena, &rights->facts[i]);

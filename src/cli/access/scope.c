@@ -96,27 +96,18 @@ void scope_write(struct json_writer *w, const struct scope *scope)
 {
     size_t levels = scope->name.count - (scope->kind >= SCOPE_TABLE ? 1 : 0);
     jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, kinds[scope->kind]);
-    if (is_outside(scope->kind)) {
-        jw_key(w, scope->kind == SCOPE_KEYS ? "prefix" : "name");
-        jw_str(w, scope->prefix);
-    }
-    if (scope->warehouse.size > 0) {
-        jw_key(w, "warehouse");
-        jw_str(w, scope->warehouse);
-    }
+    jw_put_cstr(w, "type", kinds[scope->kind]);
+    if (is_outside(scope->kind))
+        jw_put_str(w, scope->kind == SCOPE_KEYS ? "prefix" : "name", scope->prefix);
+    jw_put_nonempty(w, "warehouse", scope->warehouse);
     if (scope_is_in_warehouse(scope)) {
-        jw_key(w, "namespace");
-        jw_array(w);
+        jw_put_array(w, "namespace");
         for (size_t i = 0; i < levels; i++)
             jw_str(w, scope->name.levels[i]);
         jw_end(w);
     }
-    if (scope->kind >= SCOPE_TABLE) {
-        jw_key(w, "name");
-        jw_str(w, scope->name.levels[levels]);
-    }
+    if (scope->kind >= SCOPE_TABLE)
+        jw_put_str(w, "name", scope->name.levels[levels]);
     jw_end(w);
 }
 

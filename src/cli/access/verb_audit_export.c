@@ -116,8 +116,7 @@ static void write_row(struct buf *rows, struct arena *arena, const struct json *
             jw_value(&json, value);
         }
     }
-    jw_key(&json, "record");
-    jw_str(&json, line);
+    jw_put_str(&json, "record", line);
     jw_end(&json);
     buf_byte(rows, '\n');
 }

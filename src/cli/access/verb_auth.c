@@ -113,10 +113,8 @@ static int send_init(struct cli *cli, const char *token, const char *name, struc
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_cstr(&w, name);
-    jw_key(&w, "enabled");
-    jw_bool(&w, !args_has(cli->args, "later"));
+    jw_put_cstr(&w, "name", name);
+    jw_put_bool(&w, "enabled", !args_has(cli->args, "later"));
     jw_end(&w);
     return client_manage_as(cli, token, "POST", STR("/access/init"), buf_view(&body),
                             "give the data folder of the node that --uri names: `tarn auth init "

@@ -15,18 +15,13 @@ static void write_asker(struct cli *cli, struct json_writer *w)
     const char *subject = args_get(cli->args, "for");
     const char *address = args_get(cli->args, "address");
     size_t count = args_all(cli->args, "group", groups);
-    if (subject != NULL) {
-        jw_key(w, "subject");
-        jw_str(w, statement_subject(cli->arena, str_from(subject)));
-    }
-    if (address != NULL) {
-        jw_key(w, "address");
-        jw_cstr(w, address);
-    }
+    if (subject != NULL)
+        jw_put_str(w, "subject", statement_subject(cli->arena, str_from(subject)));
+    if (address != NULL)
+        jw_put_cstr(w, "address", address);
     if (count == 0)
         return;
-    jw_key(w, "groups");
-    jw_array(w);
+    jw_put_array(w, "groups");
     for (size_t i = 0; i < count; i++) {
         bool is_whole = str_starts(str_from(groups[i]), STR("group:"));
         jw_str(w, arena_printf(cli->arena, "%s%s", is_whole ? "" : "group:", groups[i]));
@@ -49,8 +44,7 @@ static status write_question(struct cli *cli, bool has_privilege, struct json_wr
         TRY(statement_parse_privileges(str_from(args->words[0]), diag, &privileges));
         if (statement_privilege(str_from(args->words[0])) == 0)
             return statement_misspelled(cli, "a question is about one privilege", diag);
-        jw_key(w, "privilege");
-        jw_cstr(w, args->words[0]);
+        jw_put_cstr(w, "privilege", args->words[0]);
     }
     if (args->word_count > 0) {
         TRY(statement_parse_on(cli, has_privilege ? 1 : 0, args->word_count, diag, &on));

@@ -39,17 +39,12 @@ static int change(struct cli *cli, const char *action, const char *tenant, const
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "dry-run");
-    jw_bool(&w, cli->dry_run);
-    jw_key(&w, "changes");
-    jw_array(&w);
+    jw_put_bool(&w, "dry-run", cli->dry_run);
+    jw_put_array(&w, "changes");
     jw_object(&w);
-    jw_key(&w, "action");
-    jw_cstr(&w, action);
-    if (tenant != NULL) {
-        jw_key(&w, "tenant");
-        jw_cstr(&w, tenant);
-    }
+    jw_put_cstr(&w, "action", action);
+    if (tenant != NULL)
+        jw_put_cstr(&w, "tenant", tenant);
     if (warehouse != NULL) {
         jw_key(&w, "on");
         scope_write(&w, &(struct scope){SCOPE_WAREHOUSE, .warehouse = str_from(warehouse)});

@@ -14,16 +14,11 @@ static struct str create_body(struct cli *cli, uint64_t lifetime_s)
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "user");
-    jw_cstr(&w, cli->args->words[0]);
-    if (lifetime_s > 0) {
-        jw_key(&w, "lifetime-seconds");
-        jw_u64(&w, lifetime_s);
-    }
-    if (description != NULL) {
-        jw_key(&w, "description");
-        jw_cstr(&w, description);
-    }
+    jw_put_cstr(&w, "user", cli->args->words[0]);
+    if (lifetime_s > 0)
+        jw_put_u64(&w, "lifetime-seconds", lifetime_s);
+    if (description != NULL)
+        jw_put_cstr(&w, "description", description);
     jw_end(&w);
     return buf_view(&body);
 }

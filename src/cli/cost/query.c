@@ -78,10 +78,8 @@ void cost_tell_table(struct cli *cli, const char *table, bool purges, struct jso
                    {"storage-a-month", json_get(sums, money)},
                    {"currency", json_get(reply.json, "currency")},
                    {"basis", json_get(json_get(total, "basis"), "storage")}};
-    for (size_t i = 0; i < COUNTOF(members) && w != NULL && members[i].value != NULL; i++) {
-        jw_key(w, members[i].key);
-        jw_value(w, members[i].value);
-    }
+    for (size_t i = 0; i < COUNTOF(members) && w != NULL && members[i].value != NULL; i++)
+        jw_put_value(w, members[i].key, members[i].value);
     if (w != NULL)
         return;
     print_safe(cli->out,

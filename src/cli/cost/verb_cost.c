@@ -208,10 +208,8 @@ static status write_measure(struct cli *cli, struct json_writer *w, struct diag 
 {
     if (table_of(cli) != NULL && args_has(cli->args, "in"))
         return FAIL(diag, USAGE, "name one table or one namespace");
-    jw_key(w, "all-warehouses");
-    jw_bool(w, client_warehouse_given(cli) == NULL);
-    jw_key(w, "changes-only");
-    jw_bool(w, args_has(cli->args, "changes-only"));
+    jw_put_bool(w, "all-warehouses", client_warehouse_given(cli) == NULL);
+    jw_put_bool(w, "changes-only", args_has(cli->args, "changes-only"));
     return OK;
 }
 

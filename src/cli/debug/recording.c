@@ -33,8 +33,7 @@ static void write_settings(struct json_writer *w, const struct secrets *secrets,
 {
     char value[SETTINGS_VALUE_MAX];
     char clean[TEXT_MAX];
-    jw_key(w, "settings");
-    jw_array(w);
+    jw_put_array(w, "settings");
     for (size_t i = 0; flag_of_setting(i) != NULL; i++) {
         const char *name = flag_of_setting(i)->name;
         settings_value_text(settings, i, value);
@@ -55,8 +54,7 @@ static void write_variables(struct json_writer *w)
 {
     static const char *const prefixes[] = {"TARN_", "ETCD_", "OTEL_", "AWS_", "AZURE_", "GOOGLE_"};
     size_t count = 0;
-    jw_key(w, "variables");
-    jw_array(w);
+    jw_put_array(w, "variables");
     for (char **variable = environ; *variable != NULL; variable++) {
         const struct str name = {*variable, u64_min(strcspn(*variable, "="), 64)};
         for (size_t i = 0; i < COUNTOF(prefixes); i++)
@@ -86,10 +84,8 @@ static struct str describe(struct cli *cli, const struct secrets *secrets,
     write_member(&w, NULL, "machine", machine.machine);
     jw_key(&w, "boot-id");
     write_text(&w, NULL, boot_id);
-    jw_key(&w, "pid");
-    jw_i64(&w, getpid());
-    jw_key(&w, "started-ms");
-    jw_u64(&w, cli->env->ops->wall_ns(cli->env) / 1000000);
+    jw_put_i64(&w, "pid", getpid());
+    jw_put_u64(&w, "started-ms", cli->env->ops->wall_ns(cli->env) / 1000000);
     write_variables(&w);
     write_settings(&w, secrets, settings);
     jw_end(&w);

@@ -21,15 +21,13 @@ static struct str time_text(struct cli *cli, uint64_t ms)
 
 static void write_text(struct json_writer *w, const char *key, struct str text)
 {
-    jw_key(w, key);
-    jw_str(w, str_is_utf8(text) ? text : STR("[not UTF-8]"));
+    jw_put_str(w, key, str_is_utf8(text) ? text : STR("[not UTF-8]"));
 }
 
 static void write_findings(struct json_writer *w, const char *key, const struct analysis *analysis,
                            size_t from, size_t to)
 {
-    jw_key(w, key);
-    jw_array(w);
+    jw_put_array(w, key);
     for (size_t at = from; at < to; at++)
         finding_write(w, &analysis->findings[at], analysis->findings);
     jw_end(w);
@@ -47,8 +45,7 @@ static void tell_json(struct cli *cli, const struct bundle *bundle, const struct
     write_findings(&w, "findings", analysis, 0, analysis->lasting);
     write_findings(&w, "notices", analysis, analysis->lasting, over);
     write_findings(&w, "over", analysis, over, analysis->count);
-    jw_key(&w, "nodes");
-    jw_array(&w);
+    jw_put_array(&w, "nodes");
     for (size_t i = 0; i < bundle->count; i++) {
         jw_object(&w);
         write_text(&w, "name", bundle->nodes[i].name);

@@ -53,17 +53,14 @@ static void write_entry(struct cli *cli, const struct entry *entry, struct json_
     char time[TIMEFMT_SIZE];
     timefmt_rfc3339_ns(record->unix_ns, time);
     jw_object(w);
-    jw_key(w, "ts");
-    jw_cstr(w, time);
-    jw_key(w, "node");
-    jw_str(w, str_is_utf8(entry->node->name) ? entry->node->name : STR("?"));
+    jw_put_cstr(w, "ts", time);
+    jw_put_str(w, "node", str_is_utf8(entry->node->name) ? entry->node->name : STR("?"));
     if (record->kind != RECORD_EVENT) {
         bool is_end = record->kind == RECORD_END;
-        jw_key(w, "sev");
-        jw_cstr(w,
-                is_end && !str_starts(member_text(fields, "how"), STR("stop")) ? "ERROR" : "INFO");
-        jw_key(w, "event");
-        jw_cstr(w, is_end ? "process.end" : "process.start");
+        jw_put_cstr(w, "sev",
+                    is_end && !str_starts(member_text(fields, "how"), STR("stop")) ? "ERROR"
+                                                                                   : "INFO");
+        jw_put_cstr(w, "event", is_end ? "process.end" : "process.start");
     }
     if (json_is(fields, JSON_OBJECT))
         (void)jw_members(w, fields, record->kind == RECORD_ABOUT ? skipped : own);

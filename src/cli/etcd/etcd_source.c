@@ -162,10 +162,8 @@ static status log_in(struct download *download, struct str credential)
     buf_init(&body, arena, LINE_BYTES_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, str_slice(credential, 0, (size_t)colon));
-    jw_key(&w, "password");
-    jw_str(&w, str_from_pos(credential, (size_t)colon + 1));
+    jw_put_str(&w, "name", str_slice(credential, 0, (size_t)colon));
+    jw_put_str(&w, "password", str_from_pos(credential, (size_t)colon + 1));
     jw_end(&w);
     TRY(buf_finish(&body, "the credential", download->diag));
     TRY(post(download, "auth/authenticate", buf_view(&body), NULL, &answer));

@@ -25,45 +25,26 @@ static void print_json_report(const struct import_run *run, const size_t *counts
     buf_init(&buf, plan->arena, SIZE_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "dry-run");
-    jw_bool(&w, run->dry_run);
-    jw_key(&w, "namespaces-created");
-    jw_u64(&w, run->namespaces_made);
-    jw_key(&w, "left-out");
-    jw_u64(&w, plan->left_out);
-    if (plan->read_as.size > 0) {
-        jw_key(&w, "read-as");
-        jw_str(&w, plan->read_as);
-    }
+    jw_put_bool(&w, "dry-run", run->dry_run);
+    jw_put_u64(&w, "namespaces-created", run->namespaces_made);
+    jw_put_u64(&w, "left-out", plan->left_out);
+    jw_put_nonempty(&w, "read-as", plan->read_as);
     if (plan->never != NULL) {
-        jw_key(&w, "partitions");
-        jw_u64(&w, run->partitions);
-        jw_key(&w, "never-imported");
-        jw_cstr(&w, plan->never);
+        jw_put_u64(&w, "partitions", run->partitions);
+        jw_put_cstr(&w, "never-imported", plan->never);
     }
-    for (size_t i = 0; i < IMPORT_OUTCOMES; i++) {
-        jw_key(&w, outcome_names[i]);
-        jw_u64(&w, counts[i]);
-    }
-    jw_key(&w, "objects");
-    jw_array(&w);
+    for (size_t i = 0; i < IMPORT_OUTCOMES; i++)
+        jw_put_u64(&w, outcome_names[i], counts[i]);
+    jw_put_array(&w, "objects");
     for (size_t i = 0; i < plan->count; i++) {
         const struct import_item *item = &plan->items[i];
         jw_object(&w);
-        jw_key(&w, "kind");
-        jw_cstr(&w, kind_of(item));
-        jw_key(&w, "source");
-        jw_str(&w, item->source);
-        jw_key(&w, "name");
-        jw_str(&w, item->target);
-        jw_key(&w, "metadata-location");
-        jw_str(&w, item->location);
-        jw_key(&w, "outcome");
-        jw_cstr(&w, outcome_names[item->outcome]);
-        if (item->reason.size > 0) {
-            jw_key(&w, "reason");
-            jw_str(&w, item->reason);
-        }
+        jw_put_cstr(&w, "kind", kind_of(item));
+        jw_put_str(&w, "source", item->source);
+        jw_put_str(&w, "name", item->target);
+        jw_put_str(&w, "metadata-location", item->location);
+        jw_put_cstr(&w, "outcome", outcome_names[item->outcome]);
+        jw_put_nonempty(&w, "reason", item->reason);
         jw_end(&w);
     }
     jw_end(&w);

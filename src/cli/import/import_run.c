@@ -144,19 +144,13 @@ static status send_register(struct worker *worker, const struct import_item *ite
     buf_init(&body, arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, name->levels[name->count - 1]);
-    jw_key(&w, "metadata-location");
-    jw_str(&w, item->location);
-    if (overwrite) {
-        jw_key(&w, "overwrite");
-        jw_bool(&w, true);
-    }
+    jw_put_str(&w, "name", name->levels[name->count - 1]);
+    jw_put_str(&w, "metadata-location", item->location);
+    if (overwrite)
+        jw_put_bool(&w, "overwrite", true);
     /* A followed table deletes none of its writers' files anyway. */
-    if (item->kind == CATALOG_OBJECT_TABLE && !import_is_of_log(item->location)) {
-        jw_key(&w, "x-imported");
-        jw_bool(&w, true);
-    }
+    if (item->kind == CATALOG_OBJECT_TABLE && !import_is_of_log(item->location))
+        jw_put_bool(&w, "x-imported", true);
     jw_end(&w);
     TRY(buf_finish(&body, "a register request", diag));
     struct str path =
@@ -397,8 +391,7 @@ static void write_namespace(struct json_writer *w, const struct name *name, stru
     jw_object(w);
     jw_key(w, "namespace");
     catalog_levels_write(w, name->levels, name->count);
-    jw_key(w, "properties");
-    jw_raw(w, properties.size > 0 ? properties : STR("{}"));
+    jw_put_raw(w, "properties", properties.size > 0 ? properties : STR("{}"));
     jw_end(w);
 }
 

@@ -476,10 +476,8 @@ static status write_offsets(struct json_writer *w, struct str rest, struct diag 
             return FAIL(diag, USAGE, "--offsets takes TOPIC:PARTITION=OFFSET, not '%.*s'",
                         STR_ARG(item));
         jw_object(w);
-        jw_key(w, "topic");
-        jw_str(w, topic);
-        jw_key(w, "partition");
-        jw_u64(w, number);
+        jw_put_str(w, "topic", topic);
+        jw_put_u64(w, "partition", number);
         jw_key(w, str_find(offset, ':') < 0 ? "next" : "position");
         if (str_find(offset, ':') < 0)
             jw_u64(w, next);
@@ -495,14 +493,11 @@ static status write_resume(struct cli *cli, struct json_writer *w, struct diag *
     const char *from = args_get(cli->args, "from");
     const char *offsets[ARGS_MAX];
     size_t count = args_all(cli->args, "offsets", offsets);
-    if (from != NULL) {
-        jw_key(w, "from");
-        jw_cstr(w, from);
-    }
+    if (from != NULL)
+        jw_put_cstr(w, "from", from);
     if (count == 0)
         return OK;
-    jw_key(w, "offsets");
-    jw_array(w);
+    jw_put_array(w, "offsets");
     for (size_t i = 0; i < count; i++)
         TRY(write_offsets(w, str_from(offsets[i]), diag));
     jw_end(w);

@@ -272,10 +272,8 @@ static status write_secrets(struct draft *draft)
         return OK;
     begin(draft, "secrets");
     jw_object(&draft->w);
-    for (size_t i = 0; i < count; i++) {
-        jw_key(&draft->w, given[i]);
-        jw_str(&draft->w, values[i]);
-    }
+    for (size_t i = 0; i < count; i++)
+        jw_put_str(&draft->w, given[i], values[i]);
     if (json_is(json_get(draft->file, "secrets"), JSON_OBJECT))
         (void)jw_members(&draft->w, json_get(draft->file, "secrets"), given);
     jw_end(&draft->w);

@@ -394,10 +394,8 @@ static void print_sql(struct handover *handover)
     buf_init(&text, handover->cli->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    jw_key(&w, "sql");
-    jw_str(&w, buf_view(&handover->sql));
-    jw_key(&w, "partitions");
-    jw_value(&w, handover->partitions);
+    jw_put_str(&w, "sql", buf_view(&handover->sql));
+    jw_put_value(&w, "partitions", handover->partitions);
     jw_end(&w);
     print_json(handover->cli, buf_view(&text));
 }

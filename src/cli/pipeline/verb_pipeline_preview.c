@@ -106,8 +106,7 @@ static void write_preview(struct cli *cli, struct client *client,
         return;
     }
     jw_object(w);
-    jw_key(w, "problem");
-    jw_str(w, print_redacted(cli, str_from(diag_message(&diag, result.code))));
+    jw_put_str(w, "problem", print_redacted(cli, str_from(diag_message(&diag, result.code))));
     jw_end(w);
 }
 

@@ -24,8 +24,7 @@ static status write_duration(struct cli *cli, struct json_writer *w, const char 
     if (!settings_duration_ms(text, &ms))
         return FAIL(diag, USAGE, "--%s takes a time as 5d, 12h or 30m, not '%s'", flag, text);
     uint64_t now_ms = cli->env->ops->wall_ns(cli->env) / 1000000;
-    jw_key(w, member);
-    jw_u64(w, is_ago ? now_ms - u64_min(ms, now_ms - 1) : ms);
+    jw_put_u64(w, member, is_ago ? now_ms - u64_min(ms, now_ms - 1) : ms);
     return OK;
 }
 
@@ -50,10 +49,8 @@ static status write_expire(struct cli *cli, struct json_writer *w, struct diag *
     TRY(args_u64(cli->args, "keep", diag, &keep));
     TRY(write_duration(cli, w, "older-than", "older-than-ms", true, diag));
     TRY(write_duration(cli, w, "grace", "grace-ms", false, diag));
-    if (keep != 0) {
-        jw_key(w, "keep");
-        jw_u64(w, keep);
-    }
+    if (keep != 0)
+        jw_put_u64(w, "keep", keep);
     return OK;
 }
 
@@ -87,10 +84,8 @@ static status write_orphans(struct cli *cli, struct json_writer *w, struct diag 
 {
     uint64_t share = 0;
     TRY(args_u64(cli->args, "max-share", diag, &share));
-    if (args_has(cli->args, "max-share")) {
-        jw_key(w, "max-share");
-        jw_u64(w, u64_min(share, 100));
-    }
+    if (args_has(cli->args, "max-share"))
+        jw_put_u64(w, "max-share", u64_min(share, 100));
     TRY(write_duration(cli, w, "grace", "grace-ms", false, diag));
     return write_duration(cli, w, "older-than", "older-than-ms", true, diag);
 }

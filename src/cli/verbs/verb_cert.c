@@ -151,14 +151,10 @@ static int print_made(struct cli *cli, const char *folder, const char *name, str
     buf_init(&buf, cli->arena, SIZE_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    jw_key(&w, "cert");
-    jw_cstr(&w, cert);
-    jw_key(&w, "key");
-    jw_cstr(&w, key);
-    jw_key(&w, "not-after");
-    jw_cstr(&w, end);
-    jw_key(&w, "names");
-    jw_str(&w, facts.names);
+    jw_put_cstr(&w, "cert", cert);
+    jw_put_cstr(&w, "key", key);
+    jw_put_cstr(&w, "not-after", end);
+    jw_put_str(&w, "names", facts.names);
     jw_end(&w);
     print_json(cli, buf_view(&buf));
     return CLI_OK;
@@ -318,14 +314,10 @@ static void show_json(struct json_writer *w, const struct shown *rows, size_t co
                       int64_t seconds_left)
 {
     jw_object(w);
-    for (size_t i = 0; i < count; i++) {
-        jw_key(w, rows[i].key);
-        jw_str(w, rows[i].value);
-    }
-    jw_key(w, "is-ca");
-    jw_bool(w, is_ca);
-    jw_key(w, "seconds-left");
-    jw_i64(w, seconds_left);
+    for (size_t i = 0; i < count; i++)
+        jw_put_str(w, rows[i].key, rows[i].value);
+    jw_put_bool(w, "is-ca", is_ca);
+    jw_put_i64(w, "seconds-left", seconds_left);
     jw_end(w);
 }
 

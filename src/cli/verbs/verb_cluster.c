@@ -263,8 +263,7 @@ static void put_text(struct json_writer *w, const char *key, const char *value)
 {
     if (value == NULL)
         return;
-    jw_key(w, key);
-    jw_cstr(w, value);
+    jw_put_cstr(w, key, value);
 }
 
 int cli_cluster_add(struct cli *cli)
@@ -279,8 +278,7 @@ int cli_cluster_add(struct cli *cli)
     put_text(&w, "name", name);
     put_text(&w, "peer-address", cli->args->words[1]);
     put_text(&w, "node-id", args_get(cli->args, "node-id"));
-    jw_key(&w, "learner");
-    jw_bool(&w, stays);
+    jw_put_bool(&w, "learner", stays);
     jw_end(&w);
     return send_change(cli, "POST", STR("/cluster/members"), buf_view(&body), NULL,
                        stays ? "added (as a learner; `tarn cluster promote` makes it a voter)"

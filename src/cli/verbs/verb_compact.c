@@ -31,8 +31,7 @@ static status write_compact(struct cli *cli, struct json_writer *w, struct diag 
     const struct json *expr;
     if (where != NULL) {
         TRY(scan_where_parse(cli->arena, str_from(where), diag, &expr));
-        jw_key(w, "where");
-        jw_cstr(w, where);
+        jw_put_cstr(w, "where", where);
     }
     return write_options(cli, w, diag);
 }

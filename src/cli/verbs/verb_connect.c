@@ -341,14 +341,10 @@ static void print_as_json(struct cli *cli, const struct engine *engine,
     buf_init(&json, cli->arena, SIZE_MAX);
     json_writer_init(&w, &json);
     jw_object(&w);
-    jw_key(&w, "engine");
-    jw_cstr(&w, engine->name);
-    jw_key(&w, "uri");
-    jw_cstr(&w, values[URI]);
-    jw_key(&w, "warehouse");
-    jw_cstr(&w, values[WAREHOUSE]);
-    jw_key(&w, "text");
-    jw_str(&w, (struct str){text, size});
+    jw_put_cstr(&w, "engine", engine->name);
+    jw_put_cstr(&w, "uri", values[URI]);
+    jw_put_cstr(&w, "warehouse", values[WAREHOUSE]);
+    jw_put_str(&w, "text", (struct str){text, size});
     jw_end(&w);
     print_json(cli, buf_view(&json));
     mem_free(text);

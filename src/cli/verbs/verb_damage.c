@@ -14,10 +14,8 @@
 static status write_verify(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
     (void)diag;
-    if (args_has(cli->args, "all")) {
-        jw_key(w, "all");
-        jw_bool(w, true);
-    }
+    if (args_has(cli->args, "all"))
+        jw_put_bool(w, "all", true);
     return OK;
 }
 
@@ -131,10 +129,8 @@ struct confirmed {
 static status write_repair(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
     (void)diag;
-    jw_key(w, "losses");
-    jw_str(w, CONTAINER_OF(cli, struct confirmed, cli)->losses);
-    jw_key(w, "revive-deleted-rows");
-    jw_bool(w, args_has(cli->args, "revive-deleted-rows"));
+    jw_put_str(w, "losses", CONTAINER_OF(cli, struct confirmed, cli)->losses);
+    jw_put_bool(w, "revive-deleted-rows", args_has(cli->args, "revive-deleted-rows"));
     return OK;
 }
 

@@ -230,8 +230,7 @@ static int print_answer(struct cli *cli, const struct json *answer, const struct
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, answer, paged);
-    jw_key(&w, str_is(reply_text(answer, "found"), "missing") ? "deleted" : "condemned");
-    jw_array(&w);
+    jw_put_array(&w, str_is(reply_text(answer, "found"), "missing") ? "deleted" : "condemned");
     for (size_t i = 0; i < BUF_COUNT(*entries, const struct json *); i++)
         jw_value(&w, BUF_ITEMS(*entries, const struct json *)[i]);
     jw_end(&w);

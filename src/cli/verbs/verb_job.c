@@ -168,8 +168,7 @@ static void write_flag(struct cli *cli, struct json_writer *w, const char *flag)
     const char *value = args_get(cli->args, flag);
     if (value == NULL)
         return;
-    jw_key(w, flag);
-    jw_cstr(w, value);
+    jw_put_cstr(w, flag, value);
 }
 
 /* tarn's own kinds of work have their queues. Other kinds are for the user's own workers. */
@@ -180,8 +179,7 @@ static void write_queue(struct cli *cli, struct json_writer *w)
         queue = jobs_kind_queue(str_from(cli->args->words[1]));
     if (queue == NULL)
         return;
-    jw_key(w, "queue");
-    jw_cstr(w, queue);
+    jw_put_cstr(w, "queue", queue);
 }
 
 /* The API replaces an existing job of that name, so that a request may be repeated. A user must ask
@@ -219,10 +217,8 @@ int cli_job_create(struct cli *cli)
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_cstr(&w, cli->args->words[0]);
-    jw_key(&w, "kind");
-    jw_cstr(&w, cli->args->words[1]);
+    jw_put_cstr(&w, "name", cli->args->words[0]);
+    jw_put_cstr(&w, "kind", cli->args->words[1]);
     write_flag(cli, &w, "schedule");
     write_flag(cli, &w, "time-zone");
     write_flag(cli, &w, "on");
@@ -231,10 +227,8 @@ int cli_job_create(struct cli *cli)
     status needs = task_write_needs(cli, &w, &diag);
     if (!is_ok(needs))
         return print_status(cli, needs, &diag, NULL);
-    if (value != NULL) {
-        jw_key(&w, "input");
-        jw_value(&w, value);
-    }
+    if (value != NULL)
+        jw_put_value(&w, "input", value);
     jw_end(&w);
     bool replaces = false;
     int exit_code = may_define(cli, &replaces);

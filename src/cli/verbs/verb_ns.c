@@ -136,8 +136,7 @@ static status set_body(struct cli *cli, struct buf *out, struct diag *diag)
         return FAIL(diag, USAGE, "nothing to do: give KEY=VALUE or --remove KEY");
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "removals");
-    jw_array(&w);
+    jw_put_array(&w, "removals");
     for (size_t i = 0; i < count; i++)
         jw_cstr(&w, removals[i]);
     jw_end(&w);

@@ -125,10 +125,8 @@ static status write_content(struct cli *cli, struct buf *out, struct diag *diag)
     TRY(take_enable(cli->args, words, &count, diag, &enable));
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "version");
-    jw_cstr(&w, "2025-02-03");
-    jw_key(&w, "enable");
-    jw_bool(&w, enable);
+    jw_put_cstr(&w, "version", "2025-02-03");
+    jw_put_bool(&w, "enable", enable);
     jw_key(&w, "config");
     TRY(verb_write_assignments(&w, words, count, diag));
     jw_end(&w);
@@ -141,13 +139,11 @@ static void write_policy(struct cli *cli, struct buf *out, struct str name, stru
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, name);
-    jw_key(&w, "type");
-    jw_str(&w, strchr(type, '.') != NULL ? str_from(type)
+    jw_put_str(&w, "name", name);
+    jw_put_str(&w, "type",
+               strchr(type, '.') != NULL ? str_from(type)
                                          : arena_printf(cli->arena, "system.%s", type));
-    jw_key(&w, "content");
-    jw_str(&w, content);
+    jw_put_str(&w, "content", content);
     jw_end(&w);
 }
 
@@ -205,10 +201,8 @@ static status write_target(struct cli *cli, struct buf *out, struct diag *diag)
         TRY(name_parse(cli->arena, str_from(args->words[2]), diag, &name));
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "target");
-    jw_object(&w);
-    jw_key(&w, "type");
-    jw_cstr(&w, is_table ? "table-like" : is_catalog ? "catalog" : kind);
+    jw_put_object(&w, "target");
+    jw_put_cstr(&w, "type", is_table ? "table-like" : is_catalog ? "catalog" : kind);
     jw_key(&w, "path");
     catalog_levels_write(&w, name.levels, name.count);
     jw_end(&w);

@@ -322,20 +322,15 @@ static status properties_body(struct cli *cli, const struct json *metadata, bool
         return FAIL(diag, USAGE, "nothing to do: give %s", set ? "KEY=VALUE" : "KEY");
     json_writer_init(&w, out);
     jw_object(&w);
-    jw_key(&w, "requirements");
-    jw_array(&w);
+    jw_put_array(&w, "requirements");
     jw_object(&w);
-    jw_key(&w, "type");
-    jw_cstr(&w, "assert-table-uuid");
-    jw_key(&w, "uuid");
-    jw_str(&w, text_of(metadata, "table-uuid"));
+    jw_put_cstr(&w, "type", "assert-table-uuid");
+    jw_put_str(&w, "uuid", text_of(metadata, "table-uuid"));
     jw_end(&w);
     jw_end(&w);
-    jw_key(&w, "updates");
-    jw_array(&w);
+    jw_put_array(&w, "updates");
     jw_object(&w);
-    jw_key(&w, "action");
-    jw_cstr(&w, set ? "set-properties" : "remove-properties");
+    jw_put_cstr(&w, "action", set ? "set-properties" : "remove-properties");
     jw_key(&w, set ? "updates" : "removals");
     if (set) {
         TRY(verb_write_assignments(&w, words, count, diag));
@@ -435,12 +430,9 @@ int cli_table_register(struct cli *cli)
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, name.levels[name.count - 1]);
-    jw_key(&w, "metadata-location");
-    jw_cstr(&w, cli->args->words[1]);
-    jw_key(&w, "overwrite");
-    jw_bool(&w, args_has(cli->args, "overwrite"));
+    jw_put_str(&w, "name", name.levels[name.count - 1]);
+    jw_put_cstr(&w, "metadata-location", cli->args->words[1]);
+    jw_put_bool(&w, "overwrite", args_has(cli->args, "overwrite"));
     jw_end(&w);
     struct str path = arena_printf(cli->arena, "%.*s/register",
                                    STR_ARG(client_namespace_path(&client, &name, name.count - 1)));

@@ -171,12 +171,9 @@ static int register_newer(struct take_over *self, const struct found *found)
     buf_init(&body, self->cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_str(&w, reply_text(found->table, "name"));
-    jw_key(&w, "metadata-location");
-    jw_str(&w, found->newer);
-    jw_key(&w, "overwrite");
-    jw_bool(&w, true);
+    jw_put_str(&w, "name", reply_text(found->table, "name"));
+    jw_put_str(&w, "metadata-location", found->newer);
+    jw_put_bool(&w, "overwrite", true);
     jw_end(&w);
     struct str path = arena_printf(self->cli->arena, "%.*s/register",
                                    STR_ARG(client_namespace_path(client, &name, name.count)));
@@ -204,8 +201,7 @@ static int release_some(struct take_over *self, size_t from, size_t to)
     buf_init(&body, self->cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "tables");
-    jw_array(&w);
+    jw_put_array(&w, "tables");
     for (size_t i = from; i < to; i++)
         if (BUF_ITEMS(self->found, struct found)[i].is_imported)
             jw_value(&w, BUF_ITEMS(self->found, struct found)[i].table);

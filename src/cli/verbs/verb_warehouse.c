@@ -175,8 +175,7 @@ static status write_storage(struct cli *cli, struct json_writer *w, const struct
     const struct json *value;
     if (file == NULL && count == 0)
         return OK;
-    jw_key(w, "storage");
-    jw_object(w);
+    jw_put_object(w, "storage");
     while (json_next(&iter, &key, &value)) {
         jw_key_str(w, key);
         jw_value(w, value);
@@ -197,8 +196,7 @@ static status write_plain(struct cli *cli, struct json_writer *w, struct diag *d
         const char *value = args_get(cli->args, names[i]);
         if (value == NULL)
             continue;
-        jw_key(w, names[i]);
-        jw_cstr(w, value);
+        jw_put_cstr(w, names[i], value);
     }
     for (size_t i = 0; i < COUNTOF(switches); i++) {
         const char *value = args_get(cli->args, switches[i]);
@@ -206,8 +204,7 @@ static status write_plain(struct cli *cli, struct json_writer *w, struct diag *d
             continue;
         if (strcmp(value, "on") != 0 && strcmp(value, "off") != 0)
             return FAIL(diag, USAGE, "--%s is on or off, not '%s'", switches[i], value);
-        jw_key(w, switches[i]);
-        jw_bool(w, strcmp(value, "on") == 0);
+        jw_put_bool(w, switches[i], strcmp(value, "on") == 0);
     }
     return OK;
 }
@@ -221,14 +218,10 @@ static status write_rest(struct cli *cli, struct json_writer *w, struct diag *di
         return OK;
     if (!str_to_u64(str_from(undrop), &seconds))
         return FAIL(diag, USAGE, "--undrop-seconds takes a number, not '%s'", undrop);
-    jw_key(w, "delete-profile");
-    jw_object(w);
-    jw_key(w, "type");
-    jw_cstr(w, seconds == 0 ? "hard" : "soft");
-    if (seconds > 0) {
-        jw_key(w, "expiration-seconds");
-        jw_u64(w, seconds);
-    }
+    jw_put_object(w, "delete-profile");
+    jw_put_cstr(w, "type", seconds == 0 ? "hard" : "soft");
+    if (seconds > 0)
+        jw_put_u64(w, "expiration-seconds", seconds);
     jw_end(w);
     return OK;
 }
@@ -262,12 +255,9 @@ static int put_warehouse(struct cli *cli, struct str there, struct str path, con
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_cstr(&w, name);
-    if (location != NULL) {
-        jw_key(&w, "location");
-        jw_cstr(&w, location);
-    }
+    jw_put_cstr(&w, "name", name);
+    if (location != NULL)
+        jw_put_cstr(&w, "location", location);
     status written = write_storage(cli, &w, file, &diag);
     if (is_ok(written))
         written = write_rest(cli, &w, &diag);
@@ -373,11 +363,9 @@ int cli_undrop_list(struct cli *cli)
 static void write_target(struct json_writer *w, const char *id, const struct name *name)
 {
     jw_object(w);
-    jw_key(w, "targets");
-    jw_array(w);
+    jw_put_array(w, "targets");
     jw_object(w);
-    jw_key(w, "id");
-    jw_cstr(w, id);
+    jw_put_cstr(w, "id", id);
     if (name->count > 0)
         client_write_name(w, name, "name");
     jw_end(w);

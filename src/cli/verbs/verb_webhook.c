@@ -112,10 +112,8 @@ static void write_types(struct cli *cli, struct json_writer *w)
     size_t count = args_all(cli->args, "only-type", types);
     if (count == 0)
         return;
-    jw_key(w, "filter");
-    jw_object(w);
-    jw_key(w, "operation-types");
-    jw_array(w);
+    jw_put_object(w, "filter");
+    jw_put_array(w, "operation-types");
     for (size_t i = 0; i < count; i++)
         jw_cstr(w, types[i]);
     jw_end(w);
@@ -140,16 +138,10 @@ int cli_webhook_create(struct cli *cli)
     buf_init(&body, cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_key(&w, "name");
-    jw_cstr(&w, args->words[0]);
-    jw_key(&w, "url");
-    jw_cstr(&w, args->words[1]);
-    if (secret.size > 0) {
-        jw_key(&w, "secret");
-        jw_str(&w, secret);
-    }
-    jw_key(&w, "allow-private-endpoint");
-    jw_bool(&w, args_has(args, "allow-private"));
+    jw_put_cstr(&w, "name", args->words[0]);
+    jw_put_cstr(&w, "url", args->words[1]);
+    jw_put_nonempty(&w, "secret", secret);
+    jw_put_bool(&w, "allow-private-endpoint", args_has(args, "allow-private"));
     write_types(cli, &w);
     jw_end(&w);
     if (cli->dry_run)
