@@ -29,10 +29,10 @@ static uint64_t bit_of(struct str path)
 static void see_commit(struct world *world, struct delta_judge *judge, const struct json *commit,
                        struct arena *arena)
 {
-    int64_t version = delta_number(commit, "version", -1);
+    int64_t version = json_i64_or(commit, "version", -1);
     struct str line,
         text = memory_store_get(
-            &judge->store, delta_staged_file(STR(MEMORY_TABLE), delta_text(commit, "file"), arena));
+            &judge->store, delta_staged_file(STR(MEMORY_TABLE), json_text(commit, "file"), arena));
     if (version != judge->ratified)
         world_fail(world, "delta-D2", "version %" PRId64 " is ratified, and %" PRId64 " is next",
                    version, judge->ratified);
@@ -42,9 +42,9 @@ static void see_commit(struct world *world, struct delta_judge *judge, const str
         const struct json *action, *file;
         must(delta_parse(line, arena, NULL, &action));
         if ((file = json_get(action, "add")) != NULL)
-            judge->in_delta |= bit_of(delta_text(file, "path"));
+            judge->in_delta |= bit_of(json_text(file, "path"));
         if ((file = json_get(action, "remove")) != NULL)
-            judge->in_delta &= ~bit_of(delta_text(file, "path"));
+            judge->in_delta &= ~bit_of(json_text(file, "path"));
     }
     judge->ever |= judge->in_delta;
 }

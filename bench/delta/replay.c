@@ -21,7 +21,7 @@ static status as_it_is(struct delta_files *files, struct str location, struct ar
 static status count_file(void *context, const struct delta_action *add, struct diag *diag)
 {
     (void)diag;
-    *(size_t *)context += delta_text(add->body, "stats").size > 0;
+    *(size_t *)context += json_text(add->body, "stats").size > 0;
     return OK;
 }
 

@@ -45,27 +45,6 @@ status client_options(struct cli *cli, struct diag *diag, struct remote_options 
     return bearer_choose(cli, out, diag);
 }
 
-struct str reply_text(const struct json *object, const char *key)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
-    return text;
-}
-
-uint64_t reply_number(const struct json *object, const char *key)
-{
-    uint64_t number = 0;
-    (void)json_as_u64(json_get(object, key), &number);
-    return number;
-}
-
-bool reply_flag(const struct json *object, const char *key)
-{
-    bool flag = false;
-    (void)json_as_bool(json_get(object, key), &flag);
-    return flag;
-}
-
 struct str reply_list(struct arena *arena, const struct json *object, const char *key)
 {
     struct json_iter iter = json_iter(json_get(object, key));
@@ -81,7 +60,7 @@ struct str reply_list(struct arena *arena, const struct json *object, const char
 
 int reply_print_token(struct cli *cli, const struct reply *reply)
 {
-    struct str token = reply_text(reply->json, "token");
+    struct str token = json_text(reply->json, "token");
     if (token.size == 0)
         return print_problem(cli, CLI_FAILURE, "the server's answer has no token", NULL,
                              "check that --uri names a tarn server");
@@ -115,10 +94,9 @@ int client_refused(struct client *client, const char *method, struct str path,
                    const struct reply *reply, const char *fix)
 {
     const struct json *error = json_get(reply->json, "error");
-    struct str message = reply_text(error, "message");
-    struct str type = STR("no error body");
+    struct str message = json_text(error, "message");
     struct arena *arena = client->cli->arena;
-    (void)json_as_str(json_get(error, "type"), &type);
+    struct str type = json_str_or(error, "type", STR("no error body"));
     struct str what = message.size > 0
                           ? arena_copy(arena, message)
                           : arena_printf(arena, "the catalog answered HTTP %d", reply->status_code);
@@ -289,7 +267,7 @@ bool client_is_controlled(struct cli *cli)
     remote.management = remote_api(cli->arena, remote.uri, "management");
     status asked = remote_manage(&remote, "GET", STR("/access"), STR(""), cli->arena, NULL, &reply);
     remote_close(&remote);
-    return is_ok(asked) && reply_flag(reply.json, "enabled");
+    return is_ok(asked) && json_bool_or(reply.json, "enabled", false);
 }
 
 /* Opens an API that is not below the catalog's own root. */

@@ -21,10 +21,6 @@ struct reply {
     struct str body;
     const struct json *json; /* NULL when the body is not JSON */
 };
-/* A member of an object in a reply; "" or 0 when there is none of that kind. */
-struct str reply_text(const struct json *object, const char *key);
-uint64_t reply_number(const struct json *object, const char *key);
-bool reply_flag(const struct json *object, const char *key);
 /* The texts of an array, with ", " between them. */
 struct str reply_list(struct arena *arena, const struct json *object, const char *key);
 /* Prints a new token alone in a line; with -o json, the whole reply. */

@@ -24,14 +24,12 @@ static void show_progress(struct cli *cli, const struct json *task)
     enum { WIDTH = 24 };
     static const char bar[] = "########################........................";
     const struct json *progress = json_get(task, "progress");
-    uint64_t done = 0;
-    uint64_t total = 0;
     if (isatty(fileno(cli->err)) != 1)
         return;
-    (void)json_as_u64(json_get(progress, "done"), &done);
-    (void)json_as_u64(json_get(progress, "total"), &total);
-    struct str state = reply_text(task, "state");
-    struct str phase = progress != NULL ? reply_text(progress, "phase") : state;
+    uint64_t done = json_u64_or(progress, "done", 0);
+    uint64_t total = json_u64_or(progress, "total", 0);
+    struct str state = json_text(task, "state");
+    struct str phase = progress != NULL ? json_text(progress, "phase") : state;
     int full = total == 0 ? 0 : (int)(u64_min(done, total) * WIDTH / total);
     (void)fprintf(cli->err, "\r\033[K");
     if (str_is(state, "done"))
@@ -43,7 +41,7 @@ static void show_progress(struct cli *cli, const struct json *task)
         (void)fprintf(cli->err, " %" PRIu64 " of %" PRIu64 " ", done, total);
     else if (done > 0)
         (void)fprintf(cli->err, " %" PRIu64 " ", done);
-    print_safe(cli->err, reply_text(progress, "unit"));
+    print_safe(cli->err, json_text(progress, "unit"));
     (void)fflush(cli->err);
 }
 
@@ -58,18 +56,17 @@ static bool serves(const struct json *worker, struct str queue)
 static void tell_if_stuck(struct client *client, const char *id, const struct json *task)
 {
     struct cli *cli = client->cli;
-    struct str queue = reply_text(task, "queue");
+    struct str queue = json_text(task, "queue");
     struct reply reply;
     const struct json *worker;
-    bool is_shared =
-        str_is(queue, "tables") && access_tenant_in(reply_text(task, "owner")).size > 0;
-    if (reply_text(task, "waiting").size > 0) {
+    bool is_shared = str_is(queue, "tables") && access_tenant_in(json_text(task, "owner")).size > 0;
+    if (json_text(task, "waiting").size > 0) {
         print_safe(cli->err, arena_printf(cli->arena, "task %s waits: %.*s", id,
-                                          STR_ARG(reply_text(task, "waiting"))));
+                                          STR_ARG(json_text(task, "waiting"))));
         (void)fputc('\n', cli->err);
         return;
     }
-    if (!str_is(reply_text(task, "state"), "ready") || str_is(queue, "catalog") || is_shared ||
+    if (!str_is(json_text(task, "state"), "ready") || str_is(queue, "catalog") || is_shared ||
         client_need(client, "GET", STR("/workers"), STR(""), &reply) != CLI_OK)
         return;
     struct json_iter iter = json_iter(json_get(reply.json, "workers"));
@@ -128,7 +125,7 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
         if (exit_code == CLI_UNAVAILABLE && is_own)
             (void)fprintf(cli->err, "task %s goes on; `tarn job watch %s` shows its end\n", task,
                           task);
-        struct str state = exit_code == CLI_OK ? reply_text(out->json, "state") : STR("done");
+        struct str state = exit_code == CLI_OK ? json_text(out->json, "state") : STR("done");
         if (str_is(state, "done") || str_is(state, "parked") || str_is(state, "cancelled"))
             break;
         if (!told && waited_ms >= STUCK_AFTER_MS) {
@@ -150,21 +147,20 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
 
 static const char *id_of(struct cli *cli, const struct reply *reply)
 {
-    uint64_t id = 0;
-    (void)json_as_u64(json_get(reply->json, "id"), &id);
+    uint64_t id = json_u64_or(reply->json, "id", 0);
     return arena_printf(cli->arena, "%" PRIu64, id).data;
 }
 
 int task_outcome(struct cli *cli, const struct reply *reply)
 {
-    struct str state = reply_text(reply->json, "state");
+    struct str state = json_text(reply->json, "state");
     if (str_is(state, "done"))
         return CLI_OK;
     struct str fix = arena_printf(cli->arena, "`tarn job retry %s` gives it all its attempts again",
                                   id_of(cli, reply));
     return print_problem(cli, CLI_FAILURE,
                          arena_printf(cli->arena, "the task is %.*s", STR_ARG(state)).data,
-                         arena_copy(cli->arena, reply_text(reply->json, "error")).data,
+                         arena_copy(cli->arena, json_text(reply->json, "error")).data,
                          str_is(state, "parked") ? fix.data : NULL);
 }
 
@@ -243,7 +239,7 @@ static void forget(struct cli *cli, const char *id)
 /* Whether the server has refused the task only because it goes below the table's policy. */
 static bool needs_confirmation(const struct reply *reply, struct str *out_why)
 {
-    *out_why = reply_text(json_get(reply->json, "error"), "message");
+    *out_why = json_text(json_get(reply->json, "error"), "message");
     return reply->status_code == 400 &&
            str_ends(*out_why, STR("\"" RETENTION_CONFIRMATION "\": true in the input"));
 }

@@ -76,7 +76,7 @@ static struct str nearest(struct client *client, const struct name *name, size_t
 int verb_refused(struct client *client, const char *method, struct str path,
                  const struct reply *reply, const struct name *name, const char *kind)
 {
-    struct str type = reply_text(json_get(reply->json, "error"), "type");
+    struct str type = json_text(json_get(reply->json, "error"), "type");
     struct str found = STR("");
     const char *fix = NULL;
     bool lacks_namespace = str_is(type, "NoSuchNamespaceException");
@@ -184,7 +184,7 @@ static int list_item(void *context, const struct json *item)
 {
     struct listing *listing = context;
     struct str cell =
-        client_name_text(listing->client, json_get(item, "namespace"), reply_text(item, "name"));
+        client_name_text(listing->client, json_get(item, "namespace"), json_text(item, "name"));
     table_row(&listing->table, &cell);
     return CLI_OK;
 }

@@ -45,8 +45,7 @@ static const struct json *find(const struct json *array, const char *key, const 
 
 static status misfit(const struct run *run, const struct json *field, const char *what)
 {
-    struct str name = STR("");
-    (void)json_as_str(json_get(field, "name"), &name);
+    struct str name = json_text(field, "name");
     return FAIL(run->diag, UNSUPPORTED, "cannot append to the table: its column %.*s %s",
                 STR_ARG(name), what);
 }
@@ -70,8 +69,7 @@ static status choose_columns(const struct run *run, struct str *out)
     }
     buf_str(&text, STR("]}"));
     for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &item);) {
-        bool is_required = false;
-        (void)json_as_bool(json_get(item, "required"), &is_required);
+        bool is_required = json_bool_or(item, "required", false);
         if (is_required && find(wanted, "name", json_get(item, "name")) == NULL)
             return misfit(run, item, "is required, and the rows do not have it");
     }

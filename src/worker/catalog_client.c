@@ -192,10 +192,8 @@ status remote_refused(const struct remote_reply *reply, const char *method, stru
                       struct diag *diag)
 {
     const struct json *error = json_get(reply->json, "error");
-    struct str message = STR("no reason given");
-    struct str type = STR("");
-    (void)json_as_str(json_get(error, "message"), &message);
-    (void)json_as_str(json_get(error, "type"), &type);
+    struct str message = json_str_or(error, "message", STR("no reason given"));
+    struct str type = json_text(error, "type");
     return diag_fail(diag, code_of(reply, type), __FILE__, __LINE__, "HTTP %d from %s %.*s: %.*s",
                      reply->http, method, STR_ARG(path), STR_ARG(message));
 }
@@ -365,8 +363,7 @@ status remote_page(struct remote *remote, struct str path, struct str token, str
 
 struct str remote_next_page(const struct remote_reply *reply)
 {
-    struct str token = STR("");
-    (void)json_as_str(json_get(reply->json, "next-page-token"), &token);
+    struct str token = json_text(reply->json, "next-page-token");
     return token;
 }
 

@@ -220,7 +220,7 @@ status file_check_list(struct file_check *self, const struct table_snapshot *sna
                        struct arena *arena, struct diag *diag, struct buf *out_lines,
                        bool *out_is_read)
 {
-    struct str path = delta_text(snapshot->json, "manifest-list"), bytes = STR("");
+    struct str path = json_text(snapshot->json, "manifest-list"), bytes = STR("");
     struct diag why = {.count = 0};
     uint64_t files = 0;
     buf_init(out_lines, arena, SIZE_MAX);
@@ -233,7 +233,7 @@ status file_check_list(struct file_check *self, const struct table_snapshot *sna
     if (is_ok(read))
         read = as_parsed(parse_list(bytes, arena, &why, out_lines));
     TRY(buf_finish(out_lines, "the lines of a manifest list", diag));
-    (void)str_to_u64(delta_text(snapshot->summary, "added-data-files"), &files);
+    (void)str_to_u64(json_text(snapshot->summary, "added-data-files"), &files);
     if (is_ok(read) && out_lines->size == 0 && files > 0) /* K2 */
         read = FAIL(&why, CORRUPT, "it lists no manifest, although its snapshot has added files");
     *out_is_read = is_ok(read);

@@ -392,8 +392,7 @@ static status open_store(struct search *search)
     struct worker_task *task = search->task;
     TRY(json_need_str(task->input, "warehouse", "the task", search->diag, &search->warehouse.name));
     TRY(json_need_str(task->input, "root", "the task", search->diag, &search->warehouse.location));
-    struct str endpoint = STR("");
-    (void)json_as_str(json_get(task->input, "endpoint"), &endpoint);
+    struct str endpoint = json_text(task->input, "endpoint");
     if (json_get(task->input, "table") == NULL)
         return remote_table_of_dropped(task->remote, search->warehouse.location, endpoint,
                                        task->arena, search->diag, &search->table);

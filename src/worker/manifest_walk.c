@@ -8,13 +8,6 @@
 
 enum { STATE_BYTES = 64 << 10 };
 
-static int64_t number_of(const struct json *object, const char *key)
-{
-    int64_t number = 0;
-    (void)json_as_i64(json_get(object, key), &number);
-    return number;
-}
-
 static int compare_places(int64_t a_number, struct str a_path, int64_t b_number, struct str b_path)
 {
     if (a_number != b_number)
@@ -35,8 +28,8 @@ static int by_place(const void *left, const void *right)
 static bool holds(const struct manifest_walk *walk, const struct remote_table *table,
                   const struct json *checkpoint)
 {
-    int64_t snapshot_id = number_of(checkpoint, "snapshot-id");
-    int64_t sequence_number = number_of(checkpoint, "snapshot-sequence-number");
+    int64_t snapshot_id = json_i64_or(checkpoint, "snapshot-id", 0);
+    int64_t sequence_number = json_i64_or(checkpoint, "snapshot-sequence-number", 0);
     struct diag ignored = {.count = 0};
     struct arena arena;
     struct str uuid;
@@ -58,7 +51,7 @@ size_t manifest_walk_begin(struct manifest_walk *walk, struct worker_task *task,
 {
     const struct table_snapshot *snapshot = table->metadata->current;
     const struct json *checkpoint = task->checkpoint;
-    int64_t number = number_of(checkpoint, "sequence-number");
+    int64_t number = json_i64_or(checkpoint, "sequence-number", 0);
     struct str path;
     size_t done = 0;
     ASSERT(snapshot != NULL);

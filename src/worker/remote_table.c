@@ -44,27 +44,20 @@ static const char *from_environment(void *context, const char *name)
     return getenv(name);
 }
 
-static struct str text(const struct json *config, const char *key)
-{
-    struct str value = STR("");
-    (void)json_as_str(json_get(config, key), &value);
-    return value;
-}
-
 static uint64_t end_of(const struct json *config, const char *key)
 {
     uint64_t ms = 0;
-    (void)str_to_u64(text(config, key), &ms);
+    (void)str_to_u64(json_text(config, key), &ms);
     return ms;
 }
 
 static bool s3_keys(const struct json *config, struct storage_profile *profile, uint64_t *out_ms)
 {
-    profile->access_key_id = text(config, "s3.access-key-id");
-    profile->secret_access_key = text(config, "s3.secret-access-key");
-    profile->session_token = text(config, "s3.session-token");
-    profile->region = text(config, "client.region");
-    profile->endpoint = text(config, "s3.endpoint");
+    profile->access_key_id = json_text(config, "s3.access-key-id");
+    profile->secret_access_key = json_text(config, "s3.secret-access-key");
+    profile->session_token = json_text(config, "s3.session-token");
+    profile->region = json_text(config, "client.region");
+    profile->endpoint = json_text(config, "s3.endpoint");
     profile->path_style = property_flag(config, "s3.path-style-access", false);
     *out_ms = end_of(config, "s3.session-token-expires-at-ms");
     return profile->access_key_id.size > 0;
@@ -87,8 +80,8 @@ static bool adls_keys(const struct json *config, struct storage_profile *profile
 
 static bool gcs_keys(const struct json *config, struct storage_profile *profile, uint64_t *out_ms)
 {
-    profile->access_token = text(config, "gcs.oauth2.token");
-    profile->endpoint = text(config, "gcs.service.host");
+    profile->access_token = json_text(config, "gcs.oauth2.token");
+    profile->endpoint = json_text(config, "gcs.service.host");
     *out_ms = end_of(config, "gcs.oauth2.token-expires-at");
     return profile->access_token.size > 0;
 }
@@ -228,8 +221,8 @@ static status find_root(struct remote *remote, struct arena *arena, struct diag 
     TRY(remote_manage(remote, "GET", path, STR(""), arena, diag, &reply));
     (void)json_as_bool(json_get(reply.json, "access-control"), &table->is_confined);
     const struct json *storage = json_get(reply.json, "storage");
-    table->endpoint =
-        (struct remote_endpoint){text(storage, "endpoint"), text(storage, "region"), false};
+    table->endpoint = (struct remote_endpoint){json_text(storage, "endpoint"),
+                                               json_text(storage, "region"), false};
     (void)json_as_bool(json_get(storage, "path-style"), &table->endpoint.path_style);
     return json_need_str(reply.json, "location", "the warehouse", diag, &table->root);
 }
@@ -287,7 +280,7 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
         return FAIL(diag, UNSUPPORTED,
                     "the table is encrypted (" PROPERTY_ENCRYPTION_KEY "), and tarn has no keys to "
                     "read or write its files. Use an engine that has them");
-    table->metadata_location = text(reply.json, "metadata-location");
+    table->metadata_location = json_text(reply.json, "metadata-location");
     TRY(find_root(remote, arena, diag, table));
     TRY(find_keys(reply.json, table->location, &table->endpoint, arena, diag, &profile, &until_ms));
     TRY(object_store_open(table->root, &profile, diag, &table->store));

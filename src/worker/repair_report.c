@@ -141,7 +141,7 @@ void repair_report_list(struct repair_report *report, const struct file_fault *f
     int64_t rows = 0;
     struct buf item;
     if (!keeps_rows)
-        (void)str_to_i64(delta_text(snapshot->summary, "added-records"), &rows);
+        (void)str_to_i64(json_text(snapshot->summary, "added-records"), &rows);
     rows = i64_max(rows, 0);
     report->revives_rows |= !keeps_rows && !str_is(snapshot->operation, "append");
     i64_count(&report->rows, rows);

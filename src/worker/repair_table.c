@@ -82,7 +82,7 @@ static status find_list(struct repair *repair, struct diag *diag, const struct t
         if (is_read)
             return OK;
         const struct file_fault *fault =
-            fault_of(repair, delta_text(snapshot->json, "manifest-list"));
+            fault_of(repair, json_text(snapshot->json, "manifest-list"));
         if (!fault->is_lost)
             return refuse_unread(fault, diag);
         repair->lacks_metadata = true;
@@ -177,9 +177,9 @@ static status check_confirmation(const struct repair *repair, struct diag *diag)
                     "Nothing was changed: a repair needs the \"losses\" or the \"snapshot-id\" of "
                     "a dry run as its confirmation. `tarn table repair` makes both steps");
     if ((!json_is_null(losses) &&
-         !str_eq(delta_text(input, "losses"), repair_report_fingerprint(&repair->report))) ||
+         !str_eq(json_text(input, "losses"), repair_report_fingerprint(&repair->report))) ||
         (!json_is_null(id) &&
-         delta_number(input, "snapshot-id", -1) != repair->table.metadata->current->id))
+         json_i64_or(input, "snapshot-id", -1) != repair->table.metadata->current->id))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "Nothing was changed: the table or its lost files are no longer those that "
                     "were confirmed. Run `tarn table repair` again");
@@ -228,7 +228,7 @@ static status commit(struct repair *repair, struct diag *diag)
     struct remote_reader reader = remote_reader(&repair->table);
     struct replaced replaced;
     /* A repair brings no data, so it must not make rows expire. */
-    struct str since = delta_text(current->summary, SNAPSHOT_DATA_SINCE);
+    struct str since = json_text(current->summary, SNAPSHOT_DATA_SINCE);
     const struct snapshot_property properties[] = {
         {STR(SNAPSHOT_DATA_SINCE),
          since.size > 0 ? since : arena_printf(task->arena, "%" PRId64, current->timestamp_ms)},

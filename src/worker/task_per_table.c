@@ -127,13 +127,12 @@ static status add_namespace(void *context, const struct json *levels, struct dia
 status worker_make_task_per_table(struct worker_task *task, struct diag *diag)
 {
     struct task_batch batch = {.task = task};
-    struct str warehouse = STR("");
     struct name namespace;
     struct remote_reply reply;
     struct str path = arena_printf(task->arena, "/tasks/%" PRIu64, task->fence.task);
     TRY(remote_manage(task->remote, "GET", path, STR(""), task->arena, diag, &reply));
     batch.like = reply.json;
-    (void)json_as_str(json_get(task->input, "warehouse"), &warehouse);
+    struct str warehouse = json_text(task->input, "warehouse");
     warehouse = arena_copy(task->arena, warehouse);
     TRY(remote_use(task->remote, task->arena, warehouse.size > 0 ? warehouse.data : NULL, diag));
     TRY(name_read(json_get(task->input, "namespace"), diag, &namespace));

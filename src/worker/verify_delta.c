@@ -66,11 +66,11 @@ static status ask_catalog(struct log_check *self, struct diag *diag)
         return OK;
     }
     TRY(asked);
-    if (!str_eq_nocase(delta_text(reply.json, "table-uuid"), table->metadata->uuid))
+    if (!str_eq_nocase(json_text(reply.json, "table-uuid"), table->metadata->uuid))
         return FAIL(diag, COMMIT_FAILED, "the table was replaced while it was being checked");
-    self->version = delta_number(reply.json, "version", -1);
-    self->written_version = delta_number(reply.json, "written-version", -1);
-    self->snapshot_id = delta_number(reply.json, "snapshot-id", -1);
+    self->version = json_i64_or(reply.json, "version", -1);
+    self->written_version = json_i64_or(reply.json, "written-version", -1);
+    self->snapshot_id = json_i64_or(reply.json, "snapshot-id", -1);
     return OK;
 }
 
@@ -141,8 +141,8 @@ static bool is_followed(const struct table *table, struct arena *arena)
     struct delta_state state;
     struct diag ignored = {.count = 0};
     return delta_mode_of(table->properties) == DELTA_BY_PATH &&
-           is_ok(delta_parse(delta_text(table->properties, DELTA_FOLLOWED), arena, &ignored,
-                             &json)) &&
+           is_ok(
+               delta_parse(json_text(table->properties, DELTA_FOLLOWED), arena, &ignored, &json)) &&
            is_ok(delta_state_parse(json, arena, &ignored, &state)) && !state.must_rebuild;
 }
 

@@ -96,8 +96,8 @@ static void take_over(struct verify *verify, const struct json *state)
     for (size_t i = 0; i < u64_min(verify->problem_count, PROBLEMS_SHOWN); i++) {
         const struct json *example = json_at(examples, i);
         verify->problems[i] =
-            (struct problem){delta_text(example, "file"), delta_text(example, "what"),
-                             delta_text(example, "needed-by")};
+            (struct problem){json_text(example, "file"), json_text(example, "what"),
+                             json_text(example, "needed-by")};
     }
 }
 
@@ -147,9 +147,9 @@ static struct str name_of(const struct table *table, int64_t id, struct arena *a
     const struct json *ref;
     struct str name;
     for (struct json_iter iter = json_iter(table->refs); json_next(&iter, &name, &ref);)
-        if (delta_number(ref, "snapshot-id", -1) == id)
+        if (json_i64_or(ref, "snapshot-id", -1) == id)
             return arena_printf(arena, "the %s %.*s",
-                                str_is(delta_text(ref, "type"), "tag") ? "tag" : "branch",
+                                str_is(json_text(ref, "type"), "tag") ? "tag" : "branch",
                                 STR_ARG(str_cut(name, 200)));
     return arena_printf(arena, "the snapshot %" PRId64, id);
 }

@@ -141,7 +141,7 @@ int change_make(struct cli *cli, const struct change *changes, size_t count)
     if (exit_code != CLI_OK)
         return exit_code;
     struct str object = object_text(cli->arena, changes, count);
-    uint64_t changed = reply_number(reply.json, "changed");
+    uint64_t changed = json_u64_or(reply.json, "changed", 0);
     if (cli->format == CLI_JSON)
         print_as_json(cli, actions[changes[0].action].done, object, changed);
     else if (changed == 0)

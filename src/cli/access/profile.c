@@ -73,8 +73,7 @@ static status read_text(const char *path, struct buf *text, struct diag *diag)
 
 static const char *member(struct arena *arena, const struct json *object, const char *key)
 {
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
+    struct str text = json_text(object, key);
     return text.size == 0 ? NULL : arena_copy(arena, text).data;
 }
 

@@ -31,8 +31,7 @@ struct provider {
 /* NULL when the member is absent or empty. */
 static const char *text_of(struct provider *provider, const struct json *object, const char *key)
 {
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
+    struct str text = json_text(object, key);
     return text.size == 0 ? NULL : arena_copy(provider->arena, text).data;
 }
 

@@ -22,8 +22,8 @@ static int fetch(struct records *records, uint64_t size, const struct json **out
     if (!json_is(*out_page, JSON_ARRAY))
         return print_problem(records->client.cli, CLI_FAILURE, "the answer has no audit records",
                              NULL, "check that --uri names a tarn server");
-    records->first = reply_number(reply.json, "first");
-    records->last = reply_number(reply.json, "last");
+    records->first = json_u64_or(reply.json, "first", 0);
+    records->last = json_u64_or(reply.json, "last", 0);
     return CLI_OK;
 }
 
@@ -67,7 +67,7 @@ static int read_page(struct records *records, records_visitor *visit, void *cont
         buf_init(&line, cli->arena, SIZE_MAX);
         json_write(&line, record);
         exit_code = visit(context, cli, record, buf_view(&line));
-        records->after = u64_max(records->after, reply_number(record, "sequence"));
+        records->after = u64_max(records->after, json_u64_or(record, "sequence", 0));
     }
     return exit_code;
 }

@@ -72,7 +72,7 @@ static status add_roles(struct arena *arena, const struct json *roles, struct ri
     const struct json *role;
     const struct json *member;
     for (struct json_iter iter = json_iter(roles); json_next(&iter, NULL, &role);) {
-        struct change fact = {.action = CHANGE_CREATE_ROLE, .role = reply_text(role, "name")};
+        struct change fact = {.action = CHANGE_CREATE_ROLE, .role = json_text(role, "name")};
         struct json_iter members = json_iter(json_get(role, "members"));
         TRY(rights_add(rights, arena, &fact, diag));
         fact.action = CHANGE_ADD_MEMBER;

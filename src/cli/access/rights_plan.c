@@ -206,7 +206,7 @@ status rights_plan(struct arena *arena, const struct rights *live, const struct 
     }
     if (planner.stages[OWN_ON_SERVER].count + planner.stages[OWN_ROLES].count > 1 &&
         !rights_has_role(live, STR(HELPING_ROLE)) && !rights_has_role(wanted, STR(HELPING_ROLE)))
-        TRY(borrow_right(&planner, reply_text(me, "user")));
+        TRY(borrow_right(&planner, json_text(me, "user")));
     for (size_t stage = 0; stage < STAGES; stage++)
         for (size_t i = 0; i < planner.stages[stage].count; i++)
             TRY(rights_add(&plan, arena, &planner.stages[stage].facts[i], diag));

@@ -76,8 +76,7 @@ status scope_parse(struct arena *arena, struct str kind, struct str name, struct
 status scope_read(const struct json *object, struct diag *diag, struct scope *out)
 {
     struct scope scope = {.warehouse = STR(""), .prefix = STR("")};
-    struct str kind = STR("");
-    (void)json_as_str(json_get(object, "type"), &kind);
+    struct str kind = json_text(object, "type");
     if (!is_ok(find_kind(kind, NULL, &scope.kind)))
         return FAIL(diag, INVALID, "this program does not know the server's kind of object '%.*s'",
                     STR_ARG(kind));

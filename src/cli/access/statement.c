@@ -174,9 +174,9 @@ status statement_read(struct arena *arena, const struct json *object, struct dia
                       struct statement *out)
 {
     struct scope *on = ARENA_NEW(arena, struct scope);
-    struct statement statement = {.is_forbid = str_is(reply_text(object, "effect"), "forbid"),
-                                  .has_option = reply_flag(object, "grant-option"),
-                                  .subject = reply_text(object, "subject"),
+    struct statement statement = {.is_forbid = str_is(json_text(object, "effect"), "forbid"),
+                                  .has_option = json_bool_or(object, "grant-option", false),
+                                  .subject = json_text(object, "subject"),
                                   .on = on};
     if (on == NULL)
         return FAIL(diag, NOMEM, "could not read the grants: memory is exhausted");
@@ -239,7 +239,7 @@ int statement_print_all(struct cli *cli, const struct json *array)
         status result = statement_read(cli->arena, item, &diag, &statement);
         if (!is_ok(result))
             return print_status(cli, result, &diag, NULL);
-        const struct str cells[] = {reply_text(item, "effect"), statement.subject,
+        const struct str cells[] = {json_text(item, "effect"), statement.subject,
                                     statement_privileges_text(cli->arena, statement.privileges),
                                     scope_text(cli->arena, statement.on),
                                     statement_flags(cli->arena, &statement)};

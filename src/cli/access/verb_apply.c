@@ -80,7 +80,7 @@ static const struct change *refused_change(const struct rights *plan, struct str
 static int blame(struct client *client, const struct rights *plan, const struct reply *refusal)
 {
     struct cli *cli = client->cli;
-    struct str message = reply_text(json_get(refusal->json, "error"), "message");
+    struct str message = json_text(json_get(refusal->json, "error"), "message");
     const struct change *change = refused_change(plan, &message);
     int http = refusal->status_code;
     if (change == NULL || (http != 400 && http != 403 && http != 404))

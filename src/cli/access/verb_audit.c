@@ -47,14 +47,14 @@ static void print_changes(struct cli *cli, const struct json *changes)
     for (size_t i = 0; i < count && i < CHANGES_SHOWN; i++) {
         const struct json *change = json_at(changes, i);
         const struct str parts[] = {reply_list(cli->arena, change, "privileges"),
-                                    reply_text(change, "role"), reply_text(change, "subject")};
+                                    json_text(change, "role"), json_text(change, "subject")};
         struct buf text;
         buf_init(&text, cli->arena, SIZE_MAX);
-        buf_printf(&text, "[%.*s", STR_ARG(reply_text(change, "action")));
+        buf_printf(&text, "[%.*s", STR_ARG(json_text(change, "action")));
         for (size_t j = 0; j < COUNTOF(parts); j++)
             buf_printf(&text, "%s%.*s", parts[j].size > 0 ? " " : "", STR_ARG(parts[j]));
         if (json_get(change, "managed") != NULL)
-            buf_str(&text, reply_flag(change, "managed") ? STR(" on") : STR(" off"));
+            buf_str(&text, json_bool_or(change, "managed", false) ? STR(" on") : STR(" off"));
         buf_byte(&text, ']');
         print_field(cli->out, buf_view(&text), 0);
     }
@@ -68,21 +68,21 @@ static void print_record(struct cli *cli, const struct json *record)
     const struct json *object;
     struct scope scope;
     uint64_t ms = 0;
-    (void)moment_read(reply_text(record, "time"), &ms);
-    fprintf(cli->out, "%6" PRIu64, reply_number(record, "sequence"));
+    (void)moment_read(json_text(record, "time"), &ms);
+    fprintf(cli->out, "%6" PRIu64, json_u64_or(record, "sequence", 0));
     print_field(cli->out, moment_text(cli->arena, ms), 0);
-    print_field(cli->out, reply_text(record, "outcome"), strlen("denied"));
-    print_field(cli->out, reply_text(record, "user"), 16);
-    print_field(cli->out, reply_text(record, "operation"), 0);
+    print_field(cli->out, json_text(record, "outcome"), strlen("denied"));
+    print_field(cli->out, json_text(record, "user"), 16);
+    print_field(cli->out, json_text(record, "operation"), 0);
     while (json_next(&iter, NULL, &object))
         if (is_ok(scope_read(object, NULL, &scope)))
             print_field(cli->out, scope_text(cli->arena, &scope), 0);
     if (json_get(record, "changes") != NULL)
         print_changes(cli, json_get(record, "changes"));
-    else if (reply_text(record, "detail").size > 0)
-        print_field(cli->out, reply_text(record, "detail"), 0);
-    if (reply_text(record, "reason").size > 0)
-        print_field(cli->out, reply_text(record, "reason"), 0);
+    else if (json_text(record, "detail").size > 0)
+        print_field(cli->out, json_text(record, "detail"), 0);
+    if (json_text(record, "reason").size > 0)
+        print_field(cli->out, json_text(record, "reason"), 0);
     fputc('\n', cli->out);
 }
 
@@ -97,12 +97,12 @@ static bool contains(struct str text, struct str part)
 static bool matches(const struct search *search, const struct json *record, struct str line)
 {
     uint64_t ms = 0;
-    (void)moment_read(reply_text(record, "time"), &ms);
+    (void)moment_read(json_text(record, "time"), &ms);
     return ms >= search->since_ms &&
-           (search->user.size == 0 || str_eq(search->user, reply_text(record, "user"))) &&
-           (search->outcome.size == 0 || str_eq(search->outcome, reply_text(record, "outcome"))) &&
+           (search->user.size == 0 || str_eq(search->user, json_text(record, "user"))) &&
+           (search->outcome.size == 0 || str_eq(search->outcome, json_text(record, "outcome"))) &&
            (search->operation.size == 0 ||
-            str_eq_nocase(search->operation, reply_text(record, "operation"))) &&
+            str_eq_nocase(search->operation, json_text(record, "operation"))) &&
            contains(line, search->text);
 }
 

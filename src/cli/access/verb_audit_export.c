@@ -88,8 +88,8 @@ static status find_position(struct attempt *attempt)
     uint64_t sequence = 0;
     TRY(remote_append_open(&attempt->remote, columns_text(&attempt->arena), KEY_COMMIT,
                            &attempt->arena, &attempt->diag, &attempt->table, &found));
-    if (found == NULL || (str_to_u64(reply_text(found, KEY_SEQUENCE), &sequence) &&
-                          set_position(attempt, sequence, reply_text(found, KEY_HASH))))
+    if (found == NULL || (str_to_u64(json_text(found, KEY_SEQUENCE), &sequence) &&
+                          set_position(attempt, sequence, json_text(found, KEY_HASH))))
         return OK;
     return FAIL(&attempt->diag, UNSUPPORTED, "cannot tell which records the table has");
 }
@@ -124,9 +124,9 @@ static void write_row(struct buf *rows, struct arena *arena, const struct json *
 static bool is_commit_to(const struct name *table, const struct json *record)
 {
     const struct json *object = json_at(json_get(record, "objects"), 0);
-    return str_is(reply_text(record, "operation"), "TABLE_COMMIT") &&
-           str_is(reply_text(record, "outcome"), "ok") &&
-           str_eq(reply_text(object, "name"), table->levels[table->count - 1]);
+    return str_is(json_text(record, "operation"), "TABLE_COMMIT") &&
+           str_is(json_text(record, "outcome"), "ok") &&
+           str_eq(json_text(object, "name"), table->levels[table->count - 1]);
 }
 
 static int other_log(struct cli *cli, struct str cause)
@@ -138,7 +138,7 @@ static int other_log(struct cli *cli, struct str cause)
 /* An empty table begins with any record. */
 static int check_link(struct attempt *attempt, struct cli *cli, const struct json *record)
 {
-    uint64_t sequence = reply_number(record, "sequence");
+    uint64_t sequence = json_u64_or(record, "sequence", 0);
     if (attempt->last == 0)
         return CLI_OK;
     if (sequence > attempt->last + 1) {
@@ -152,7 +152,7 @@ static int check_link(struct attempt *attempt, struct cli *cli, const struct jso
                              "go on without them with --allow-gap; then export more often, or "
                              "raise --audit.keep");
     }
-    if (sequence == attempt->last + 1 && str_is(reply_text(record, "previous"), attempt->hash))
+    if (sequence == attempt->last + 1 && str_is(json_text(record, "previous"), attempt->hash))
         return CLI_OK;
     return other_log(cli, arena_printf(cli->arena,
                                        "record %" PRIu64 " does not have the hash of the table's "
@@ -168,7 +168,7 @@ static int add_record(void *context, struct cli *cli, const struct json *record,
         return exit_code;
     /* An export's commit has one record, after all that it exports. */
     attempt->has_news |= attempt->count > 0 || !is_commit_to(&attempt->table.name, record);
-    if (!set_position(attempt, reply_number(record, "sequence"), reply_text(record, "hash")))
+    if (!set_position(attempt, json_u64_or(record, "sequence", 0), json_text(record, "hash")))
         return print_problem(cli, CLI_FAILURE, "an audit record has no number or no hash", NULL,
                              "check the log with `tarn audit verify`");
     if (attempt->count++ == 0)

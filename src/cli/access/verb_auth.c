@@ -127,13 +127,13 @@ static void keep_token(struct cli *cli, const struct json *answer)
 {
     struct diag diag = {.count = 0};
     struct profile profile = login_profile(cli);
-    profile.token = arena_copy(cli->arena, reply_text(answer, "token")).data;
-    profile.user = arena_copy(cli->arena, reply_text(answer, "user")).data;
+    profile.token = arena_copy(cli->arena, json_text(answer, "token")).data;
+    profile.user = arena_copy(cli->arena, json_text(answer, "user")).data;
     status stored = destination_is_private(profile.uri)
                         ? login_store(cli, &profile, &diag)
                         : FAIL(&diag, INVALID, "the address uses plain http to another machine");
     fputs("note: ", cli->err);
-    print_safe(cli->err, reply_text(answer, "user"));
+    print_safe(cli->err, json_text(answer, "user"));
     fputs(" is an administrator. Keep its token: it is not shown again.\n", cli->err);
     if (is_ok(stored))
         fprintf(cli->err, "note: the current profile is '%s'; it has the token.\n", profile.name);
@@ -179,8 +179,9 @@ int cli_auth_status(struct cli *cli)
         print_json(cli, reply.body);
         return CLI_OK;
     }
-    fprintf(cli->out, "access control is %s\n", reply_flag(reply.json, "enabled") ? "on" : "off");
-    if (!reply_flag(reply.json, "initialized"))
+    fprintf(cli->out, "access control is %s\n",
+            json_bool_or(reply.json, "enabled", false) ? "on" : "off");
+    if (!json_bool_or(reply.json, "initialized", false))
         fputs("there is no administrator; `tarn auth init --data DIR` makes one\n", cli->out);
     return CLI_OK;
 }
@@ -193,7 +194,7 @@ static int turn(struct cli *cli, bool is_on)
                                  : client_manage(cli, "POST", STR("/access"), body, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    if (!cli->dry_run && !is_on && reply_flag(reply.json, "enabled"))
+    if (!cli->dry_run && !is_on && json_bool_or(reply.json, "enabled", false))
         return print_problem(cli, CLI_CONFLICT, "access control stays on",
                              "the node runs with --auth", "start the nodes without --auth");
     return print_done(cli, is_on ? "turned on" : "turned off", "access control");

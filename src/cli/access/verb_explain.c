@@ -75,7 +75,7 @@ static int send_question(struct cli *cli, struct str path, struct str body, bool
 static void deny_unseen(struct cli *cli, struct reply *reply)
 {
     const struct json_limits limits = json_limits_document();
-    struct str message = reply_text(json_get(reply->json, "error"), "message");
+    struct str message = json_text(json_get(reply->json, "error"), "message");
     struct buf text;
     buf_init(&text, cli->arena, SIZE_MAX);
     buf_str(&text, STR("{\"grants\":[],\"allowed\":false,\"reason\":"));
@@ -114,12 +114,12 @@ int cli_can_i(struct cli *cli)
     int exit_code = ask(cli, STR(EXPLAIN), true, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    bool is_allowed = reply_flag(reply.json, "allowed");
+    bool is_allowed = json_bool_or(reply.json, "allowed", false);
     if (cli->format == CLI_TABLE)
         fputs(is_allowed ? "yes\n" : "no\n", cli->out);
     if (cli->format == CLI_TABLE && reply.status_code == 404)
         print_safe(cli->err, arena_printf(cli->arena, "note: %.*s\n",
-                                          STR_ARG(reply_text(reply.json, "reason"))));
+                                          STR_ARG(json_text(reply.json, "reason"))));
     return is_allowed ? CLI_OK : CLI_DENIED;
 }
 
@@ -129,8 +129,8 @@ int cli_explain(struct cli *cli)
     int exit_code = ask(cli, STR(EXPLAIN), true, &reply);
     if (exit_code != CLI_OK || cli->format == CLI_JSON)
         return exit_code;
-    fputs(reply_flag(reply.json, "allowed") ? "allowed: " : "denied: ", cli->out);
-    print_safe(cli->out, reply_text(reply.json, "reason"));
+    fputs(json_bool_or(reply.json, "allowed", false) ? "allowed: " : "denied: ", cli->out);
+    print_safe(cli->out, json_text(reply.json, "reason"));
     fputc('\n', cli->out);
     if (json_size(json_get(reply.json, "grants")) == 0)
         return CLI_OK;

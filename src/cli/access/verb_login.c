@@ -26,10 +26,10 @@ static int choose_issuer(struct cli *cli, const struct json **out)
     buf_init(&names, cli->arena, SIZE_MAX);
     for (struct json_iter iter = json_iter(issuers); json_next(&iter, NULL, &issuer);) {
         *out = issuer;
-        if (name == NULL ? json_size(issuers) == 1 : str_is(reply_text(issuer, "name"), name))
+        if (name == NULL ? json_size(issuers) == 1 : str_is(json_text(issuer, "name"), name))
             return CLI_OK;
         buf_printf(&names, "%s%.*s", names.size > 0 ? ", " : "",
-                   STR_ARG(reply_text(issuer, "name")));
+                   STR_ARG(json_text(issuer, "name")));
     }
     struct str fix =
         arena_printf(cli->arena, "give --issuer with one of: %.*s", STR_ARG(buf_view(&names)));
@@ -66,8 +66,8 @@ static int find_user(struct cli *cli, struct profile *profile)
         client_manage_as(cli, profile->token, "GET", STR("/access/whoami"), STR(""), fix, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    struct str user = reply_text(reply.json, "user");
-    if (user.size == 0 || str_is(reply_text(reply.json, "proof"), "certificate"))
+    struct str user = json_text(reply.json, "user");
+    if (user.size == 0 || str_is(json_text(reply.json, "proof"), "certificate"))
         return print_problem(cli, CLI_DENIED, "the server does not know this token", NULL, fix);
     profile->user = arena_copy(cli->arena, user).data;
     return CLI_OK;
@@ -144,12 +144,12 @@ int cli_whoami(struct cli *cli)
         print_json(cli, reply.body);
         return CLI_OK;
     }
-    struct str user = reply_text(reply.json, "user");
+    struct str user = json_text(reply.json, "user");
     print_fact(cli, "user", user.size > 0 ? user : STR("nobody: access control is off"));
-    print_fact(cli, "proof", reply_text(reply.json, "proof"));
+    print_fact(cli, "proof", json_text(reply.json, "proof"));
     print_fact(cli, "subjects", reply_list(cli->arena, reply.json, "subjects"));
-    print_fact(cli, "warning", reply_text(reply.json, "unknown-groups"));
-    print_fact(cli, "expires", reply_text(reply.json, "expires"));
+    print_fact(cli, "warning", json_text(reply.json, "unknown-groups"));
+    print_fact(cli, "expires", json_text(reply.json, "expires"));
     print_fact(cli, "server", print_redacted(cli, str_from(client_uri(cli))));
     print_fact(cli, "profile", str_from(cli->profile != NULL ? cli->profile->name : ""));
     return CLI_OK;

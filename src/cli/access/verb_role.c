@@ -29,7 +29,7 @@ int cli_role_ls(struct cli *cli)
     }
     table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(roles); json_next(&iter, NULL, &role);) {
-        const struct str cells[] = {reply_text(role, "name"),
+        const struct str cells[] = {json_text(role, "name"),
                                     reply_list(cli->arena, role, "members")};
         table_row(&table, cells);
     }

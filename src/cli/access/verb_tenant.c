@@ -22,7 +22,7 @@ int cli_tenant_ls(struct cli *cli)
     }
     table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(tenants); json_next(&iter, NULL, &tenant);) {
-        const struct str cells[] = {reply_text(tenant, "name"),
+        const struct str cells[] = {json_text(tenant, "name"),
                                     reply_list(cli->arena, tenant, "warehouses")};
         table_row(&table, cells);
     }
@@ -55,7 +55,8 @@ static int change(struct cli *cli, const char *action, const char *tenant, const
     int exit_code = client_manage(cli, "POST", STR("/access/changes"), buf_view(&body), &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    return print_done(cli, reply_number(reply.json, "changed") > 0 ? done : "nothing to change for",
+    return print_done(cli,
+                      json_u64_or(reply.json, "changed", 0) > 0 ? done : "nothing to change for",
                       warehouse != NULL ? warehouse : tenant);
 }
 

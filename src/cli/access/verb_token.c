@@ -42,10 +42,10 @@ int cli_token_create(struct cli *cli)
         exit_code = reply_print_token(cli, &reply);
     if (exit_code != CLI_OK || cli->format == CLI_JSON)
         return exit_code;
-    struct str expires = reply_text(reply.json, "expires");
+    struct str expires = json_text(reply.json, "expires");
     struct str note =
         arena_printf(cli->arena, "note: the token %.*s of %.*s is not shown again. It %s%.*s.\n",
-                     STR_ARG(reply_text(reply.json, "id")), STR_ARG(reply_text(reply.json, "user")),
+                     STR_ARG(json_text(reply.json, "id")), STR_ARG(json_text(reply.json, "user")),
                      expires.size > 0 ? "expires at " : "does not expire", STR_ARG(expires));
     print_safe(cli->err, note);
     return CLI_OK;
@@ -80,7 +80,7 @@ static int look(struct cli *cli, const char *id)
         return exit_code;
     struct json_iter iter = json_iter(json_get(reply.json, "tokens"));
     while (json_next(&iter, NULL, &token))
-        if (str_is(reply_text(token, "id"), id))
+        if (str_is(json_text(token, "id"), id))
             return CLI_OK;
     return print_problem(cli, CLI_NOT_FOUND, "there is no token with this id", NULL,
                          "`tarn token ls` lists the ids");

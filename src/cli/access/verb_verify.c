@@ -54,7 +54,7 @@ static struct str own_hash(struct arena *arena, struct str line)
 static int check(void *context, struct cli *cli, const struct json *record, struct str line)
 {
     struct chain *chain = context;
-    uint64_t sequence = reply_number(record, "sequence");
+    uint64_t sequence = json_u64_or(record, "sequence", 0);
     struct str hash = own_hash(cli->arena, line);
     if (chain->server != NULL && chain->server->has_missed) {
         chain->server->has_missed = false; /* the server has removed records meanwhile */
@@ -71,8 +71,7 @@ static int check(void *context, struct cli *cli, const struct json *record, stru
         return broken(cli, chain, sequence, "is repeated, or out of order");
     if (sequence == 1)
         memset(chain->hash, '0', HASH_SIZE);
-    if ((chain->first != 0 || sequence == 1) &&
-        !str_is(reply_text(record, "previous"), chain->hash))
+    if ((chain->first != 0 || sequence == 1) && !str_is(json_text(record, "previous"), chain->hash))
         return broken(cli, chain, sequence, "does not have the hash of the record before it");
     memcpy(chain->hash, hash.data, HASH_SIZE);
     chain->first = chain->first != 0 ? chain->first : sequence;

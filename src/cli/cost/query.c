@@ -28,7 +28,7 @@ struct buf cost_path(struct cli *cli, const char *route, const char *table, bool
 
 struct str cost_bytes(struct cli *cli, const struct json *object, const char *key)
 {
-    uint64_t bytes = u64_min(reply_number(object, key), INT64_MAX);
+    uint64_t bytes = u64_min(json_u64_or(object, key, 0), INT64_MAX);
     return arena_printf(cli->arena, "%s", words_of_bytes((int64_t)bytes).text);
 }
 
@@ -41,7 +41,7 @@ struct str cost_money(struct cli *cli, const struct json *object, const char *ke
 
 void cost_print_freed(struct cli *cli, const struct json *result, const char *bytes_key)
 {
-    struct str unknown = reply_text(result, "bytes-unknown");
+    struct str unknown = json_text(result, "bytes-unknown");
     if (unknown.size > 0)
         print_safe(cli->out,
                    arena_printf(cli->arena, "the bytes are not known: %.*s", STR_ARG(unknown)));
@@ -49,7 +49,7 @@ void cost_print_freed(struct cli *cli, const struct json *result, const char *by
         print_safe(cli->out, arena_printf(cli->arena, "that frees %s, which cost %s %.*s a month",
                                           cost_bytes(cli, result, bytes_key).data,
                                           cost_money(cli, result, "saved-a-month").data,
-                                          STR_ARG(reply_text(result, "currency"))));
+                                          STR_ARG(json_text(result, "currency"))));
     else
         return;
     fputc('\n', cli->out);
@@ -70,7 +70,7 @@ void cost_tell_table(struct cli *cli, const char *table, bool purges, struct jso
     const struct json *sums = purges ? reply.json : total;
     const char *bytes = purges ? "purge-frees-bytes" : "bytes";
     const char *money = purges ? "purge-saves-a-month" : "storage-a-month";
-    struct str basis = reply_text(json_get(total, "basis"), "storage");
+    struct str basis = json_text(json_get(total, "basis"), "storage");
     const struct {
         const char *key;
         const struct json *value;
@@ -89,8 +89,8 @@ void cost_tell_table(struct cli *cli, const char *table, bool purges, struct jso
                             : str_is(basis, "estimate") ? "about "
                                                         : "at least ",
                             cost_bytes(cli, sums, bytes).data, cost_money(cli, sums, money).data,
-                            STR_ARG(reply_text(reply.json, "currency"))));
-    if (reply_number(sums, bytes) < reply_number(total, "bytes"))
+                            STR_ARG(json_text(reply.json, "currency"))));
+    if (json_u64_or(sums, bytes, 0) < json_u64_or(total, "bytes", 0))
         fputs(
             "other files stay: a purge leaves orphans, the files of a table with gc.enabled=false, "
             "and those that other writers own\n",

@@ -38,9 +38,9 @@ TN_PRINTF(2, 3) static void say(struct cli *cli, const char *format, ...)
 
 static struct str name_of(struct cli *cli, const struct json *group)
 {
-    struct str warehouse = reply_text(group, "warehouse");
-    struct str name = reply_text(group, "name");
-    struct str type = reply_text(group, "type");
+    struct str warehouse = json_text(group, "warehouse");
+    struct str name = json_text(group, "name");
+    struct str type = json_text(group, "type");
     bool is_plain = type.size == 0 || str_is(type, "table");
     if (name.size == 0 && is_plain)
         name = STR("(none)");
@@ -60,11 +60,11 @@ static void add_row(struct print_table *table, struct str name, const struct jso
     struct str cells[COUNTOF(holders) + 4] = {name, cost_money(cli, sums, "cost"),
                                               cost_bytes(cli, sums, "bytes")};
     for (size_t i = 0; i < COUNTOF(holders); i++)
-        cells[3 + i] = reply_number(json_get(sums, "holders"), holders[i]) == 0
+        cells[3 + i] = json_u64_or(json_get(sums, "holders"), holders[i], 0) == 0
                            ? STR("-")
                            : cost_bytes(cli, json_get(sums, "holders"), holders[i]);
-    cells[COUNTOF(cells) - 1] = reply_text(
-        json_get(sums, "basis"), str_is(reply_text(sums, "type"), "nodes") ? "nodes" : "storage");
+    cells[COUNTOF(cells) - 1] = json_text(
+        json_get(sums, "basis"), str_is(json_text(sums, "type"), "nodes") ? "nodes" : "storage");
     table_row(table, cells);
 }
 
@@ -81,7 +81,7 @@ static int print_groups(struct cli *cli, const struct json *report)
         add_row(&table, name_of(cli, group), group);
     if (others != NULL)
         add_row(&table,
-                arena_printf(cli->arena, "(%" PRIu64 " others)", reply_number(others, "groups")),
+                arena_printf(cli->arena, "(%" PRIu64 " others)", json_u64_or(others, "groups", 0)),
                 others);
     if (table.rows != 1)
         add_row(&table, STR("(total)"), json_get(report, "total"));
@@ -95,7 +95,7 @@ static int print_days(struct cli *cli, const struct json *report)
     struct print_table table;
     table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(json_get(report, "days")); json_next(&iter, NULL, &day);)
-        table_row(&table, (const struct str[]){reply_text(day, "day"), cost_money(cli, day, "cost"),
+        table_row(&table, (const struct str[]){json_text(day, "day"), cost_money(cli, day, "cost"),
                                                cost_money(cli, day, "storage"),
                                                cost_bytes(cli, day, "bytes")});
     return table_print(&table);
@@ -104,37 +104,37 @@ static int print_days(struct cli *cli, const struct json *report)
 static void print_saved(struct cli *cli, const struct json *report)
 {
     const struct json *total = json_get(report, "total");
-    if (reply_number(total, "deleted-bytes") + reply_number(total, "moved-bytes") > 0)
+    if (json_u64_or(total, "deleted-bytes", 0) + json_u64_or(total, "moved-bytes", 0) > 0)
         say(cli,
             "Saved since %.*s: %s were deleted and %s moved to colder classes, which saves %s %.*s "
             "a month.",
-            STR_ARG(reply_text(report, "from")), cost_bytes(cli, total, "deleted-bytes").data,
+            STR_ARG(json_text(report, "from")), cost_bytes(cli, total, "deleted-bytes").data,
             cost_bytes(cli, total, "moved-bytes").data,
-            cost_money(cli, total, "saved-a-month").data, STR_ARG(reply_text(report, "currency")));
-    if (reply_number(total, "tables-not-measured") > 0)
+            cost_money(cli, total, "saved-a-month").data, STR_ARG(json_text(report, "currency")));
+    if (json_u64_or(total, "tables-not-measured", 0) > 0)
         say(cli,
             "Not measured yet: %" PRIu64 " of %" PRIu64 " tables. `tarn cost measure` does it now.",
-            reply_number(total, "tables-not-measured"), reply_number(total, "tables"));
+            json_u64_or(total, "tables-not-measured", 0), json_u64_or(total, "tables", 0));
 }
 
 static void print_total(struct cli *cli, const struct json *report)
 {
     const struct json *total = json_get(report, "total");
-    struct str currency = reply_text(report, "currency");
+    struct str currency = json_text(report, "currency");
     fputc('\n', cli->out);
     say(cli, "From %.*s to %.*s: %s %.*s, at the prices of %.*s.",
-        STR_ARG(reply_text(report, "from")), STR_ARG(reply_text(report, "until")),
+        STR_ARG(json_text(report, "from")), STR_ARG(json_text(report, "until")),
         cost_money(cli, total, "cost").data, STR_ARG(currency),
-        STR_ARG(reply_text(report, "prices-of")));
+        STR_ARG(json_text(report, "prices-of")));
     say(cli, "Storage %s (%.*s), work at least %s, reads at least %s, nodes about %s.",
         cost_money(cli, total, "storage").data,
-        STR_ARG(reply_text(json_get(total, "basis"), "storage")),
+        STR_ARG(json_text(json_get(total, "basis"), "storage")),
         cost_money(cli, total, "work").data, cost_money(cli, total, "reads").data,
         cost_money(cli, total, "nodes").data);
     say(cli, "These bytes cost %s %.*s a month.", cost_money(cli, total, "storage-a-month").data,
         STR_ARG(currency));
     print_saved(cli, report);
-    if (reply_number(report, "savings-count") > 0)
+    if (json_u64_or(report, "savings-count", 0) > 0)
         say(cli, "`tarn cost advise` shows how to save %s %.*s a month.",
             cost_money(cli, report, "savings-a-month").data, STR_ARG(currency));
 }
@@ -178,7 +178,7 @@ int cli_cost_advise(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     const struct json *savings = json_get(reply.json, "savings");
-    struct str currency = reply_text(reply.json, "currency");
+    struct str currency = json_text(reply.json, "currency");
     if (cli->format != CLI_TABLE) {
         print_json_value(cli, reply.json);
         return CLI_OK;
@@ -186,17 +186,17 @@ int cli_cost_advise(struct cli *cli)
     for (struct json_iter iter = json_iter(savings); json_next(&iter, NULL, &saving);) {
         say(cli, "%s %.*s a month, %s: %.*s/%.*s", cost_money(cli, saving, "saves-a-month").data,
             STR_ARG(currency), cost_bytes(cli, saving, "bytes").data,
-            STR_ARG(reply_text(saving, "warehouse")), STR_ARG(reply_text(saving, "table")));
-        say(cli, "  why: %.*s", STR_ARG(reply_text(saving, "why")));
+            STR_ARG(json_text(saving, "warehouse")), STR_ARG(json_text(saving, "table")));
+        say(cli, "  why: %.*s", STR_ARG(json_text(saving, "why")));
         fputs("  do:  ", cli->out);
-        print_safe(cli->out, reply_text(saving, "command"));
+        print_safe(cli->out, json_text(saving, "command"));
         fputs("\n\n", cli->out);
     }
     if (json_size(savings) == 0)
         say(cli, "No saving is known.");
     else
         say(cli, "Shown: %zu of %" PRIu64 " savings. All of them save %s %.*s a month.",
-            json_size(savings), reply_number(reply.json, "savings-count"),
+            json_size(savings), json_u64_or(reply.json, "savings-count", 0),
             cost_money(cli, reply.json, "savings-a-month").data, STR_ARG(currency));
     print_saved(cli, reply.json);
     return CLI_OK;
@@ -222,20 +222,20 @@ int cli_cost_measure(struct cli *cli)
         return exit_code;
     if (cli->format == CLI_TABLE)
         say(cli, "%s; tables: %" PRIu64 ", of these %" PRIu64 " listed and %" PRIu64 " followed",
-            cost_bytes(cli, made, "bytes").data, reply_number(made, "tables"),
-            reply_number(made, "listed"), reply_number(made, "followed"));
-    if (reply_number(made, "failed-warehouses") > 0)
+            cost_bytes(cli, made, "bytes").data, json_u64_or(made, "tables", 0),
+            json_u64_or(made, "listed", 0), json_u64_or(made, "followed", 0));
+    if (json_u64_or(made, "failed-warehouses", 0) > 0)
         return print_problem(cli, CLI_PARTIAL,
                              arena_printf(cli->arena,
                                           "%" PRIu64 " warehouses could not be measured",
-                                          reply_number(made, "failed-warehouses"))
+                                          json_u64_or(made, "failed-warehouses", 0))
                                  .data,
                              NULL, "`tarn conditions` names the stores that fail");
-    if (reply_number(made, "failed") == 0)
+    if (json_u64_or(made, "failed", 0) == 0)
         return CLI_OK;
     return print_problem(cli, CLI_PARTIAL,
                          arena_printf(cli->arena, "%" PRIu64 " tables could not be measured",
-                                      reply_number(made, "failed"))
+                                      json_u64_or(made, "failed", 0))
                              .data,
                          NULL, "`tarn conditions` names them");
 }

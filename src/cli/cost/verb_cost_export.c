@@ -119,9 +119,9 @@ static int read_rows(struct exporter *exporter, const char *days, const char *un
         for (struct json_iter iter = json_iter(json_get(reply.json, "rows"));
              json_next(&iter, NULL, &row);)
             take_row(exporter, row);
-        struct str next = reply_text(reply.json, "next-page-token");
+        struct str next = json_text(reply.json, "next-page-token");
         token = next.size == 0 ? NULL : arena_copy(outer, next).data;
-        until = arena_copy(outer, reply_text(reply.json, "until")).data; /* midnight may pass */
+        until = arena_copy(outer, json_text(reply.json, "until")).data; /* midnight may pass */
         cli->arena = outer;
         arena_deinit(&page);
         if (exit_code == CLI_OK && (until == NULL || (next.size > 0 && token == NULL)))
@@ -178,7 +178,7 @@ static int export_day(struct exporter *exporter, struct attempt *attempt, uint64
     char date[TIMEFMT_SIZE];
     status result = remote_append_open(&exporter->catalog.remote, exporter->columns, KEY_COMMIT,
                                        &attempt->arena, &attempt->diag, &attempt->table, &position);
-    if (is_ok(result) && day_of(cli, reply_text(position, KEY_DAY), &has)) {
+    if (is_ok(result) && day_of(cli, json_text(position, KEY_DAY), &has)) {
         if (has + 1 < *day && exporter->days == 0)
             fprintf(cli->err,
                     "warning: the table will lack the %" PRIu64 " days after its last one\n",
@@ -221,7 +221,7 @@ static int read_form(struct exporter *exporter, uint64_t *out_first, uint64_t *o
         client_need(&exporter->management, "GET", STR("/cost/focus/columns"), STR(""), &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    (void)day_of(cli, reply_text(reply.json, "today"), &today);
+    (void)day_of(cli, json_text(reply.json, "today"), &today);
     *out_end = today - 1;
     if (!is_ok(args_u64(cli->args, "days", &diag, &days)) || today < USAGE_DAYS_KEPT ||
         (until != NULL && !day_of(cli, str_from(until), out_end)))

@@ -209,7 +209,7 @@ static const struct json *from_port(struct collector *collector, struct bundle_n
         node->texts[BUNDLE_CLUSTER] = clean(collector, answer.body);
         members = json_get(json_of(collector->cli->arena, answer.body), "members");
         for (size_t i = 0; i < json_size(members); i++)
-            if (reply_flag(json_at(members, i), "is-self") &&
+            if (json_bool_or(json_at(members, i), "is-self", false) &&
                 member_text(json_at(members, i), "name").size > 0)
                 node->name = member_text(json_at(members, i), "name");
         fetch_records(collector, &port, node);
@@ -265,7 +265,7 @@ static status find_admin_port(const struct collector *collector, const char *sch
     diag_reset(diag);
     const struct json *admin = json_of(collector->cli->arena, answer.body);
     struct str host = member_text(admin, "host");
-    if (reply_number(admin, "port") == 0)
+    if (json_u64_or(admin, "port", 0) == 0)
         return FAIL(diag, NOT_FOUND, "it does not say where its admin port is; name that port");
     if (is_local(collector, host) && !is_local(collector, host_in(address)))
         return FAIL(diag, UNAVAILABLE,
@@ -273,7 +273,7 @@ static status find_admin_port(const struct collector *collector, const char *sch
     bool is_v6 = !is_any_host(host) && str_find(host, ':') >= 0;
     *out = SAY("%s://%s%.*s%s:%" PRIu64, scheme, is_v6 ? "[" : "",
                STR_ARG(is_any_host(host) ? host_in(address) : host), is_v6 ? "]" : "",
-               reply_number(admin, "port"))
+               json_u64_or(admin, "port", 0))
                .data;
     return *out == NULL ? FAIL(diag, NOMEM, "memory is exhausted") : OK;
 }
@@ -288,7 +288,7 @@ static void from_cluster(struct collector *collector)
         struct str address = api_address_of(collector, member);
         struct diag diag = {.count = 0};
         const char *uri = NULL;
-        if (reply_flag(member, "is-self"))
+        if (json_bool_or(member, "is-self", false))
             continue;
         struct bundle_node *node = begin_node(collector, SAY("%.*s", STR_ARG(address)).data);
         node->name = member_text(member, "name");

@@ -153,7 +153,7 @@ int cli_conditions(struct cli *cli)
     for (size_t i = 0; i < BUF_COUNT(list, struct finding); i++) {
         struct finding *finding = &BUF_ITEMS(list, struct finding)[i];
         uint64_t cause = 0;
-        (void)timefmt_read(reply_text(json_at(conditions, i), "since"), &finding->since_ms);
+        (void)timefmt_read(json_text(json_at(conditions, i), "since"), &finding->since_ms);
         if (json_as_u64(json_get(json_at(conditions, i), "symptom-of"), &cause) && cause < i)
             finding->cause = &analysis.findings[cause];
         analysis.lasting += finding_is_notice(finding) ? 0 : 1;
@@ -163,8 +163,8 @@ int cli_conditions(struct cli *cli)
     if (cli->format != CLI_TABLE)
         print_json_value(cli, reply.json);
     else if (list.size == 0)
-        fputs(reply_flag(reply.json, "complete") ? "no condition\n"
-                                                 : "no condition concerns your tables\n",
+        fputs(json_bool_or(reply.json, "complete", false) ? "no condition\n"
+                                                          : "no condition concerns your tables\n",
               cli->out);
     return analysis.lasting > 0 ? CLI_FAILURE : CLI_OK;
 }

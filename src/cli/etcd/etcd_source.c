@@ -96,7 +96,7 @@ static status take_line(struct download *download)
     const struct json *result = json_get(parse(&download->scratch, line), "result");
     if (result == NULL)
         return refused(download, line);
-    TRY(base64_decode(&download->scratch, reply_text(result, "blob"), download->diag, &blob));
+    TRY(base64_decode(&download->scratch, json_text(result, "blob"), download->diag, &blob));
     download->bytes += blob.size;
     if (download->bytes > snapshot_bytes_max)
         return FAIL(download->diag, TOO_LARGE, "the snapshot is larger than 256 GiB");
@@ -167,7 +167,7 @@ static status log_in(struct download *download, struct str credential)
     jw_end(&w);
     TRY(buf_finish(&body, "the credential", download->diag));
     TRY(post(download, "auth/authenticate", buf_view(&body), NULL, &answer));
-    download->token = arena_copy(arena, reply_text(parse(arena, answer), "token")).data;
+    download->token = arena_copy(arena, json_text(parse(arena, answer), "token")).data;
     return OK;
 }
 

@@ -49,8 +49,8 @@ struct call {
 static status refusal(struct import *import, const struct http_client_answer *answer,
                       const struct json *json)
 {
-    struct str text = reply_text(json, "message");
-    uint64_t code = reply_number(json, "code");
+    struct str text = json_text(json, "message");
+    uint64_t code = json_u64_or(json, "code", 0);
     int32_t status_code = code == GRPC_FAILED_PRECONDITION ? STATUS_ALREADY_EXISTS
                           : answer->status_code == 401     ? STATUS_UNAUTHENTICATED
                           : answer->status_code == 403     ? STATUS_DENIED
@@ -123,7 +123,7 @@ static status send_step(struct import *import)
     struct call call = {ETCD_IMPORT_GATEWAY, &etcd_import_request, step};
     do
         TRY(send_repeatedly(import, &call));
-    while (reply_flag(call.answer, "again"));
+    while (json_bool_or(call.answer, "again", false));
     import->records_sent += step->records.count;
     import->step_bytes = step->records.count = step->leases.count = 0;
     step->step++;
@@ -175,8 +175,8 @@ static status take(struct import *import, const char *method, const char *what, 
 {
     struct call call;
     status result = call_auth(import, method, request, &call);
-    struct str text = is_ok(result) ? STR("") : reply_text(call.answer, "message");
-    uint64_t code = is_ok(result) ? GRPC_OK : reply_number(call.answer, "code");
+    struct str text = is_ok(result) ? STR("") : json_text(call.answer, "message");
+    uint64_t code = is_ok(result) ? GRPC_OK : json_u64_or(call.answer, "code", 0);
     *out_is_there = is_ok(result) || str_ends(text, STR("name already exists"));
     if (*out_is_there)
         return OK;

@@ -161,14 +161,13 @@ static status parse_version(struct search *search, struct version *version, stru
     const struct json *metadata = NULL;
     struct str bytes;
     struct str uuid = STR("");
-    struct str location = STR("");
     TRY(read_bytes(search, version->name, diag, &bytes));
     TRY(json_parse(&search->scratch, bytes, &limits, diag, &metadata));
     if (!json_is(metadata, JSON_OBJECT))
         return FAIL(diag, INVALID, "it is no metadata file");
     version->kind = catalog_kind_from_flag(json_as_str(json_get(metadata, "view-uuid"), &uuid));
     (void)json_as_str(json_get(metadata, "table-uuid"), &uuid);
-    (void)json_as_str(json_get(metadata, "location"), &location);
+    struct str location = json_text(metadata, "location");
     struct str own = str_slice(search->folder, 0, search->folder.size - strlen("/metadata"));
     version->is_own = import_same_place(location, own);
     version->written_ms = written_ms(metadata);

@@ -92,7 +92,7 @@ static bool has_log(const struct json *metadata, struct str location)
                              json_get(properties, FOREIGN_ADOPTED) != NULL;
 
     return import_is_of_log(location) && has_one &&
-           import_same_place(reply_text(metadata, "location"),
+           import_same_place(json_text(metadata, "location"),
                              str_slice(location, 0, (size_t)str_rfind(location, '/')));
 }
 
@@ -171,12 +171,11 @@ static status compare(struct worker *worker, const struct import_item *item,
                       struct str *out_reason)
 {
     struct remote_reply reply;
-    struct str there = STR("");
     TRY(load(&worker->target, worker, name, item->kind, diag, &reply));
     *out = IMPORT_PENDING;
     if (reply.http == 404)
         return OK;
-    (void)json_as_str(json_get(reply.json, "metadata-location"), &there);
+    struct str there = json_text(reply.json, "metadata-location");
     if (import_same_place(there, item->location) ||
         has_log(json_get(reply.json, "metadata"), item->location)) {
         *out = IMPORT_SAME;

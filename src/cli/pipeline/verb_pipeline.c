@@ -74,14 +74,14 @@ static struct str duration(struct cli *cli, uint64_t ms)
 static struct str last_commit(struct cli *cli, const struct json *pipeline)
 {
     uint64_t now_ms = cli->env->ops->wall_ns(cli->env) / 1000000;
-    uint64_t at_ms = reply_number(pipeline, "last-commit-ms");
+    uint64_t at_ms = json_u64_or(pipeline, "last-commit-ms", 0);
     struct str age = duration(cli, now_ms - u64_min(now_ms, at_ms));
     return at_ms == 0 ? STR("never") : arena_printf(cli->arena, "%.*s ago", STR_ARG(age));
 }
 
 static struct str source_of(struct cli *cli, const struct json *definition)
 {
-    struct str pattern = reply_text(definition, "topic-pattern");
+    struct str pattern = json_text(definition, "topic-pattern");
     return pattern.size > 0 ? pattern : reply_list(cli->arena, definition, "topics");
 }
 
@@ -92,21 +92,20 @@ static struct str table_of(struct cli *cli, const struct json *definition)
     buf_init(&text, cli->arena, SIZE_MAX);
     name_write(&text, &name, name.count);
     buf_byte(&text, '.');
-    buf_str(&text, reply_text(definition, "table"));
+    buf_str(&text, json_text(definition, "table"));
     return buf_view(&text);
 }
 
 static struct str state_of(const struct json *pipeline)
 {
-    return json_get(pipeline, "problem") != NULL ? STR("stalled") : reply_text(pipeline, "state");
+    return json_get(pipeline, "problem") != NULL ? STR("stalled") : json_text(pipeline, "state");
 }
 
 /* `object` is the pipeline or one of its partitions. */
 static struct str lag_of(struct cli *cli, const struct json *pipeline, const struct json *object)
 {
-    uint64_t lag = reply_number(object, "lag");
-    bool is_known = true;
-    (void)json_as_bool(json_get(pipeline, "lag-is-known"), &is_known);
+    uint64_t lag = json_u64_or(object, "lag", 0);
+    bool is_known = json_bool_or(pipeline, "lag-is-known", true);
     if (!is_known && lag == 0)
         return STR("?");
     return arena_printf(cli->arena, "%" PRIu64 "%s", lag, is_known ? "" : "+");
@@ -149,26 +148,26 @@ static void propose_answers(struct cli *cli, FILE *file, struct str name, struct
 static void explain_rejections(struct cli *cli, FILE *file, const struct json *pipeline)
 {
     const struct json *commonest = json_at(json_get(pipeline, "reasons"), 0);
-    struct str name = reply_text(pipeline, "name");
+    struct str name = json_text(pipeline, "name");
     if (commonest != NULL) {
         fprintf(file,
                 "%.*s has rejected messages: %" PRIu64 " of %" PRIu64 " like this: ", STR_ARG(name),
-                reply_number(commonest, "count"), reply_number(pipeline, "rejected"));
-        print_safe(file, reply_text(commonest, "text"));
+                json_u64_or(commonest, "count", 0), json_u64_or(pipeline, "rejected", 0));
+        print_safe(file, json_text(commonest, "text"));
         fputc('\n', file);
     }
-    if (reply_number(pipeline, "missing-changes") > 0)
+    if (json_u64_or(pipeline, "missing-changes", 0) > 0)
         fprintf(file,
                 "%.*s has tables that differ from their source. Rejected changes that they lack: "
                 "%" PRIu64 ". Remove the cause, then run `tarn pipeline replay %.*s%s`\n",
-                STR_ARG(name), reply_number(pipeline, "missing-changes"), STR_ARG(name),
+                STR_ARG(name), json_u64_or(pipeline, "missing-changes", 0), STR_ARG(name),
                 pipeline__warehouse_flag(cli));
 }
 
 static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pipeline)
 {
     struct json_iter iter = json_iter(json_get(pipeline, "unfilled"));
-    struct str name = reply_text(pipeline, "name");
+    struct str name = json_text(pipeline, "name");
     const struct json *item;
     if (iter.left == 0)
         return;
@@ -177,10 +176,10 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
             STR_ARG(name));
     while (json_next(&iter, NULL, &item)) {
         fputs("  ", file);
-        print_safe(file, reply_text(item, "table"));
+        print_safe(file, json_text(item, "table"));
         fputs(": ", file);
-        print_safe(file, reply_text(item, "columns"));
-        struct str why = reply_text(item, "why");
+        print_safe(file, json_text(item, "columns"));
+        struct str why = json_text(item, "why");
         fputs(": ", file);
         print_safe(file, why.size > 0 ? why
                                       : STR("added, dropped, renamed or retyped without events for "
@@ -196,19 +195,19 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
 
 static void warn(FILE *file, const struct json *pipeline)
 {
-    if (reply_text(pipeline, "warning").size == 0)
+    if (json_text(pipeline, "warning").size == 0)
         return;
     fputs("warning: ", file);
-    print_safe(file, reply_text(pipeline, "warning"));
+    print_safe(file, json_text(pipeline, "warning"));
     fputc('\n', file);
 }
 
 static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
 {
     const struct json *question = json_get(pipeline, "question");
-    struct str name = reply_text(pipeline, "name");
+    struct str name = json_text(pipeline, "name");
     struct str why =
-        question != NULL ? reply_text(question, "text") : reply_text(pipeline, "problem");
+        question != NULL ? json_text(question, "text") : json_text(pipeline, "problem");
     explain_rejections(cli, file, pipeline);
     explain_unfilled(cli, file, pipeline);
     if (why.size > 0) {
@@ -216,8 +215,8 @@ static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
         fputs(question != NULL ? " is blocked: " : " is stalled: ", file);
         print_safe(file, why);
         fputs(question != NULL ? "\nanswer with one of:\n" : "\n", file);
-        propose_answers(cli, file, name, reply_text(question, "kind"));
-    } else if (str_is(reply_text(pipeline, "state"), "paused")) {
+        propose_answers(cli, file, name, json_text(question, "kind"));
+    } else if (str_is(json_text(pipeline, "state"), "paused")) {
         fprintf(file, "%.*s is paused: `tarn pipeline resume %.*s%s` goes on\n", STR_ARG(name),
                 STR_ARG(name), pipeline__warehouse_flag(cli));
     }
@@ -261,7 +260,7 @@ int cli_pipeline_ls(struct cli *cli)
     table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(all); json_next(&iter, NULL, &item);) {
         const struct json *definition = json_get(item, "definition");
-        const struct str cells[] = {reply_text(item, "name"),      state_of(item),
+        const struct str cells[] = {json_text(item, "name"),       state_of(item),
                                     source_of(cli, definition),    table_of(cli, definition),
                                     number(cli, item, "rows"),     lag_of(cli, item, item),
                                     number(cli, item, "rejected"), last_commit(cli, item)};
@@ -288,11 +287,11 @@ static void print_tasks(struct cli *cli, const struct json *pipeline)
     const struct json *task;
     for (struct json_iter iter = json_iter(json_get(pipeline, "tasks"));
          json_next(&iter, NULL, &task);) {
-        struct str worker = reply_text(task, "worker");
+        struct str worker = json_text(task, "worker");
         print_line(cli, "task",
-                   arena_printf(cli->arena, "%" PRIu64 " is %.*s%s%.*s", reply_number(task, "task"),
-                                STR_ARG(reply_text(task, "state")), worker.size > 0 ? " on " : "",
-                                STR_ARG(worker)));
+                   arena_printf(cli->arena, "%" PRIu64 " is %.*s%s%.*s",
+                                json_u64_or(task, "task", 0), STR_ARG(json_text(task, "state")),
+                                worker.size > 0 ? " on " : "", STR_ARG(worker)));
     }
 }
 
@@ -306,13 +305,13 @@ int cli_pipeline_get(struct cli *cli)
     if (exit_code != CLI_OK || cli->format == CLI_JSON)
         return exit_code;
     const struct json *pipeline = reply.json, *definition = json_get(pipeline, "definition");
-    struct str format = reply_text(definition, "format");
-    print_line(cli, "name", reply_text(pipeline, "name"));
+    struct str format = json_text(definition, "format");
+    print_line(cli, "name", json_text(pipeline, "name"));
     print_line(cli, "state", state_of(pipeline));
-    print_line(cli, "brokers", reply_text(definition, "brokers"));
-    print_line(cli, "namespace", reply_text(definition, "pulsar-namespace"));
+    print_line(cli, "brokers", json_text(definition, "brokers"));
+    print_line(cli, "namespace", json_text(definition, "pulsar-namespace"));
     print_line(cli, "topics", source_of(cli, definition));
-    print_line(cli, "subscription", reply_text(pipeline, "subscription"));
+    print_line(cli, "subscription", json_text(pipeline, "subscription"));
     print_line(cli, "format", format.size > 0 ? format : STR("json"));
     print_line(cli, "table", table_of(cli, definition));
     for (size_t i = 0; i < COUNTOF(counts); i++)
@@ -320,12 +319,13 @@ int cli_pipeline_get(struct cli *cli)
     print_line(cli, "lag", lag_of(cli, pipeline, pipeline));
     print_line(cli, "rate",
                arena_printf(cli->arena, "%" PRIu64 " messages/s, %" PRIu64 " bytes/s",
-                            reply_number(pipeline, "messages-per-s"),
-                            reply_number(pipeline, "bytes-per-s")));
+                            json_u64_or(pipeline, "messages-per-s", 0),
+                            json_u64_or(pipeline, "bytes-per-s", 0)));
     print_line(cli, "last commit", last_commit(cli, pipeline));
-    if (reply_number(pipeline, "freshness-ms") > 0)
-        print_line(cli, "freshness", duration(cli, reply_number(pipeline, "freshness-ms")));
-    print_line(cli, "replay", reply_flag(pipeline, "replay-wanted") ? STR("wanted") : STR(""));
+    if (json_u64_or(pipeline, "freshness-ms", 0) > 0)
+        print_line(cli, "freshness", duration(cli, json_u64_or(pipeline, "freshness-ms", 0)));
+    print_line(cli, "replay",
+               json_bool_or(pipeline, "replay-wanted", false) ? STR("wanted") : STR(""));
     print_tasks(cli, pipeline);
     warn(cli->out, pipeline);
     explain(cli, cli->out, pipeline);
@@ -342,21 +342,21 @@ static int print_lag(struct cli *cli, const struct json *pipeline)
     for (struct json_iter iter = json_iter(json_get(pipeline, "partitions"));
          json_next(&iter, NULL, &item);) {
         bool is_known = json_get(item, "behind-ms") != NULL;
-        const struct str cells[] = {reply_text(item, "topic"),
+        const struct str cells[] = {json_text(item, "topic"),
                                     number(cli, item, "partition"),
                                     number(cli, item, "task"),
                                     number(cli, item, "next"),
                                     lag_of(cli, pipeline, item),
                                     number(cli, item, "messages-per-s"),
                                     number(cli, item, "bytes-per-s"),
-                                    is_known ? duration(cli, reply_number(item, "behind-ms"))
+                                    is_known ? duration(cli, json_u64_or(item, "behind-ms", 0))
                                              : STR("?")};
-        if (!reply_flag(item, "dormant"))
+        if (!json_bool_or(item, "dormant", false))
             table_row(&table, cells);
     }
     int exit_code = table_print(&table);
     fprintf(cli->out, "in all: lag %.*s, %" PRIu64 " messages/s, last commit %.*s\n",
-            STR_ARG(lag_of(cli, pipeline, pipeline)), reply_number(pipeline, "messages-per-s"),
+            STR_ARG(lag_of(cli, pipeline, pipeline)), json_u64_or(pipeline, "messages-per-s", 0),
             STR_ARG(last_commit(cli, pipeline)));
     explain(cli, cli->out, pipeline);
     return exit_code;
@@ -426,8 +426,8 @@ int cli_pipeline_replay(struct cli *cli)
 /* Only workers reach the brokers, and the pipeline's tasks end with it. */
 static void name_subscription(struct cli *cli, const struct json *pipeline)
 {
-    struct str subscription = reply_text(pipeline, "subscription"), topic = STR("");
-    struct str namespace = reply_text(json_get(pipeline, "definition"), "pulsar-namespace");
+    struct str subscription = json_text(pipeline, "subscription"), topic = STR("");
+    struct str namespace = json_text(json_get(pipeline, "definition"), "pulsar-namespace");
     struct json_iter iter = json_iter(json_get(pipeline, "partitions"));
     const struct json *item;
     if (subscription.size == 0 || iter.left == 0)
@@ -436,9 +436,9 @@ static void name_subscription(struct cli *cli, const struct json *pipeline)
     fputs("warning: Pulsar keeps all new messages until you remove the pipeline's subscription:\n",
           cli->err);
     while (json_next(&iter, NULL, &item)) {
-        if (str_eq(topic, reply_text(item, "topic")))
+        if (str_eq(topic, json_text(item, "topic")))
             continue;
-        topic = reply_text(item, "topic");
+        topic = json_text(item, "topic");
         fputs("  pulsar-admin topics unsubscribe ", cli->err);
         print_safe(cli->err,
                    arena_printf(cli->arena, "-s %.*s %.*s/%.*s", STR_ARG(subscription),

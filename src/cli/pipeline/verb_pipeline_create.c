@@ -228,7 +228,7 @@ static const struct secret {
 static bool has_pulsar(const struct draft *draft)
 {
     const char *given = args_get(draft->cli->args, "brokers");
-    return pipeline_is_pulsar(given != NULL ? str_from(given) : reply_text(draft->file, "brokers"));
+    return pipeline_is_pulsar(given != NULL ? str_from(given) : json_text(draft->file, "brokers"));
 }
 
 static status read_secret(struct draft *draft, const struct secret *secret, const char **out)
@@ -329,7 +329,7 @@ static int find(struct cli *cli, const char *name, bool *out_found)
         return exit_code;
     for (struct json_iter iter = json_iter(json_get(reply.json, "pipelines"));
          json_next(&iter, NULL, &item);)
-        *out_found |= str_is(reply_text(item, "name"), name);
+        *out_found |= str_is(json_text(item, "name"), name);
     return CLI_OK;
 }
 

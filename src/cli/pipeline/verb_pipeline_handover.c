@@ -68,7 +68,7 @@ static void write_primitive(struct buf *sql, struct str type)
 
 static void write_type(struct buf *sql, const struct json *type, int depth)
 {
-    struct str kind = reply_text(type, "type");
+    struct str kind = json_text(type, "type");
     const struct json *field;
     if (json_as_str(type, &kind) || depth == DEPTH_MAX) {
         write_primitive(sql, kind);
@@ -85,7 +85,7 @@ static void write_type(struct buf *sql, const struct json *type, int depth)
         write_type(sql, json_get(type, str_is(kind, "map") ? "value" : "element"), depth + 1);
     for (struct json_iter iter = json_iter(json_get(type, "fields"));
          json_next(&iter, NULL, &field);) {
-        write_quoted(sql, '`', reply_text(field, "name"));
+        write_quoted(sql, '`', json_text(field, "name"));
         buf_byte(sql, ' ');
         write_type(sql, json_get(field, "type"), depth + 1);
         buf_str(sql, iter.left > 0 ? STR(", ") : STR(""));
@@ -109,9 +109,9 @@ static void write_column(struct handover *handover, const struct json *field)
 {
     struct buf *sql = &handover->sql;
     const struct json *type = json_get(field, "type");
-    int part = part_of(handover, reply_text(field, "name"));
-    bool is_empty = part == PIPELINE_PART_HEADERS && !str_is(reply_text(type, "type"), "map");
-    write_quoted(sql, '`', reply_text(field, "name"));
+    int part = part_of(handover, json_text(field, "name"));
+    bool is_empty = part == PIPELINE_PART_HEADERS && !str_is(json_text(type, "type"), "map");
+    write_quoted(sql, '`', json_text(field, "name"));
     buf_str(sql, is_empty ? STR(" AS CAST(NULL AS ") : STR(" "));
     write_type(sql, type, 0);
     if (is_empty)
@@ -219,7 +219,7 @@ static void write_security(struct handover *handover)
 
 static bool is_read(const struct json *partition)
 {
-    return !reply_flag(partition, "dormant");
+    return !json_bool_or(partition, "dormant", false);
 }
 
 static void write_offsets(struct handover *handover, struct str topic)
@@ -228,9 +228,9 @@ static void write_offsets(struct handover *handover, struct str topic)
     const char *between = "";
     buf_str(&handover->sql, STR(",\n  'scan.startup.specific-offsets' = '"));
     for (struct json_iter iter = json_iter(handover->partitions); json_next(&iter, NULL, &item);)
-        if (is_read(item) && str_eq(reply_text(item, "topic"), topic)) {
+        if (is_read(item) && str_eq(json_text(item, "topic"), topic)) {
             buf_printf(&handover->sql, "%spartition:%" PRIu64 ",offset:%" PRIu64, between,
-                       reply_number(item, "partition"), reply_number(item, "next"));
+                       json_u64_or(item, "partition", 0), json_u64_or(item, "next", 0));
             between = ";";
         }
     buf_byte(&handover->sql, '\'');
@@ -289,7 +289,7 @@ static int write_topic(struct handover *handover, struct str topic)
     const struct json *metadata = json_get(reply.json, "metadata");
     for (struct json_iter iter = json_iter(json_get(metadata, "schemas"));
          json_next(&iter, NULL, &schema);)
-        if (reply_number(schema, "schema-id") == reply_number(metadata, "current-schema-id"))
+        if (json_u64_or(schema, "schema-id", 0) == json_u64_or(metadata, "current-schema-id", 0))
             write_source(handover, topic, schema);
     write_insert(handover, topic, &table);
     return CLI_OK;
@@ -371,9 +371,9 @@ static int write_sql(struct handover *handover, const struct json *pipeline)
     buf_init(&handover->inserts, cli->arena, SIZE_MAX);
     write_head(handover);
     for (struct json_iter iter = json_iter(handover->partitions); json_next(&iter, NULL, &item);) {
-        if (!is_read(item) || str_eq(reply_text(item, "topic"), topic))
+        if (!is_read(item) || str_eq(json_text(item, "topic"), topic))
             continue;
-        topic = reply_text(item, "topic");
+        topic = json_text(item, "topic");
         int exit_code = write_topic(handover, topic);
         if (exit_code != CLI_OK)
             return exit_code;

@@ -13,13 +13,6 @@
 
 enum { ROW_BYTES_SHOWN = 1000 };
 
-static uint64_t count_of(const struct json *object, const char *key)
-{
-    uint64_t count = 0;
-    (void)json_as_u64(json_get(object, key), &count);
-    return count;
-}
-
 static void print_line(FILE *file, const char *before, struct str text)
 {
     fputs(before, file);
@@ -46,18 +39,18 @@ static void print_rows(struct cli *cli, const struct json *rows)
 
 static void print_one_table(struct cli *cli, const struct json *table)
 {
-    struct str change = reply_text(table, "change");
+    struct str change = json_text(table, "change");
     print_line(cli->out,
                str_is(change, "created")   ? "\nIt would create the table "
                : str_is(change, "evolved") ? "\nIt would change the schema of the table "
                                            : "\nIt would write into the table ",
-               reply_text(table, "name"));
+               json_text(table, "name"));
     verb_print_columns(cli, json_get(table, "schema"));
     fprintf(cli->out, "\nrows: %" PRIu64 ", deletes: %" PRIu64 "; the first rows:\n",
-            count_of(table, "rows"), count_of(table, "deletes"));
+            json_u64_or(table, "rows", 0), json_u64_or(table, "deletes", 0));
     print_rows(cli, json_get(table, "first-rows"));
     if (json_get(table, "problem") != NULL)
-        print_line(cli->out, "  cannot be shown: ", reply_text(table, "problem"));
+        print_line(cli->out, "  cannot be shown: ", json_text(table, "problem"));
 }
 
 static void print_preview(struct cli *cli, const struct json *preview)
@@ -66,22 +59,22 @@ static void print_preview(struct cli *cli, const struct json *preview)
     if (json_get(preview, "problem") != NULL) {
         (void)fflush(cli->out);
         print_line(cli->err, "warning: its tables and rows cannot be shown from this machine: ",
-                   reply_text(preview, "problem"));
+                   json_text(preview, "problem"));
         return;
     }
-    fprintf(cli->out, "messages read: %" PRIu64 "\n", count_of(preview, "messages"));
+    fprintf(cli->out, "messages read: %" PRIu64 "\n", json_u64_or(preview, "messages", 0));
     for (struct json_iter iter = json_iter(json_get(preview, "tables"));
          json_next(&iter, NULL, &item);)
         print_one_table(cli, item);
-    if (count_of(preview, "rejected") > 0)
+    if (json_u64_or(preview, "rejected", 0) > 0)
         fprintf(cli->out, "\nIt would reject %" PRIu64 " of these messages; the first ones:\n",
-                count_of(preview, "rejected"));
+                json_u64_or(preview, "rejected", 0));
     for (struct json_iter iter = json_iter(json_get(preview, "first-rejected"));
          json_next(&iter, NULL, &item);) {
         fprintf(cli->out, "  %.*s, partition %" PRIu64 ", offset %" PRIu64,
-                STR_ARG(reply_text(item, "topic")), count_of(item, "partition"),
-                count_of(item, "offset"));
-        print_line(cli->out, ": ", reply_text(item, "reason"));
+                STR_ARG(json_text(item, "topic")), json_u64_or(item, "partition", 0),
+                json_u64_or(item, "offset", 0));
+        print_line(cli->out, ": ", json_text(item, "reason"));
     }
 }
 

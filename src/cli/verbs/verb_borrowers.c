@@ -17,10 +17,11 @@ static int print_borrowers(struct cli *cli, const struct json *borrowers)
     }
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &each)) {
-        struct str name = reply_text(each, "table");
-        const struct str cells[] = {reply_text(each, "id"), name.size > 0 ? name : STR("(hidden)"),
-                                    reply_text(each, "format"),
-                                    reply_flag(each, "revoked") ? STR("revoked") : STR("kept")};
+        struct str name = json_text(each, "table");
+        const struct str cells[] = {json_text(each, "id"), name.size > 0 ? name : STR("(hidden)"),
+                                    json_text(each, "format"),
+                                    json_bool_or(each, "revoked", false) ? STR("revoked")
+                                                                         : STR("kept")};
         table_row(&table, cells);
     }
     return table_print(&table);

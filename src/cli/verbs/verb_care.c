@@ -30,12 +30,12 @@ static status write_duration(struct cli *cli, struct json_writer *w, const char 
 
 static void print_policy(struct cli *cli, const struct json *made)
 {
-    struct str policy = reply_text(made, "policy");
+    struct str policy = json_text(made, "policy");
     if (policy.size == 0)
         return;
     (void)fputs("the table has the policy ", cli->out);
     print_safe(cli->out, policy);
-    (void)fputs(reply_flag(made, "limited-by-policy")
+    (void)fputs(json_bool_or(made, "limited-by-policy", false)
                     ? ", which keeps everything; --older-than with --yes goes below it\n"
                     : "\n",
                 cli->out);
@@ -64,15 +64,15 @@ int cli_table_expire(struct cli *cli)
     (void)fprintf(
         cli->out,
         "%s %" PRIu64 " snapshots and %" PRIu64 " branches and tags; %" PRIu64 " snapshots stay\n",
-        cli->dry_run ? "would remove" : "removed", reply_number(made, "removed-snapshots"),
-        reply_number(made, "removed-refs"), reply_number(made, "kept-snapshots"));
-    if (reply_number(made, "following-snapshots") > 0)
+        cli->dry_run ? "would remove" : "removed", json_u64_or(made, "removed-snapshots", 0),
+        json_u64_or(made, "removed-refs", 0), json_u64_or(made, "kept-snapshots", 0));
+    if (json_u64_or(made, "following-snapshots", 0) > 0)
         (void)fprintf(cli->out, "further tasks remove %" PRIu64 " more snapshots\n",
-                      reply_number(made, "following-snapshots"));
-    if (reply_number(made, "removed-metadata-files") > 0)
+                      json_u64_or(made, "following-snapshots", 0));
+    if (json_u64_or(made, "removed-metadata-files", 0) > 0)
         (void)fprintf(cli->out, "%s %" PRIu64 " old metadata files\n",
                       cli->dry_run ? "would remove" : "removed",
-                      reply_number(made, "removed-metadata-files"));
+                      json_u64_or(made, "removed-metadata-files", 0));
     print_policy(cli, made);
     cost_print_freed(cli, made, "freed-bytes");
     return CLI_OK;
@@ -105,7 +105,7 @@ static bool may_remove_young(struct cli *cli, int *out_exit)
 
 static void print_delta_wait(struct cli *cli, const struct json *made)
 {
-    uint64_t until_ms = reply_number(made, "kept-for-delta-until-ms");
+    uint64_t until_ms = json_u64_or(made, "kept-for-delta-until-ms", 0);
     char text[TIMEFMT_SIZE];
     if (until_ms == 0)
         return;
@@ -118,18 +118,18 @@ static void print_delta_wait(struct cli *cli, const struct json *made)
 
 static void print_condemned(struct cli *cli, const struct json *made)
 {
-    uint64_t removed = reply_number(made, "removed-files");
-    uint64_t condemned = reply_number(made, "condemned-files");
-    uint64_t orphans = reply_number(made, "orphan-files");
+    uint64_t removed = json_u64_or(made, "removed-files", 0);
+    uint64_t condemned = json_u64_or(made, "condemned-files", 0);
+    uint64_t orphans = json_u64_or(made, "orphan-files", 0);
     char text[TIMEFMT_SIZE];
-    timefmt_iso_ms(reply_number(made, "due-ms"), text);
+    timefmt_iso_ms(json_u64_or(made, "due-ms", 0), text);
     if (removed > 0)
         (void)fprintf(cli->out, "%" PRIu64 " of them are deleted\n", removed);
     if (condemned > 0)
         (void)fprintf(cli->out,
                       "%" PRIu64 " of them will be removed after %s, by task %" PRIu64
                       "; until then `tarn files restore PATH` keeps one\n",
-                      condemned, text, reply_number(made, "deleting-task"));
+                      condemned, text, json_u64_or(made, "deleting-task", 0));
     if (orphans > removed + condemned)
         (void)fprintf(cli->out, "%" PRIu64 " of them stay; `tarn files why PATH` tells why\n",
                       orphans - removed - condemned);
@@ -147,7 +147,7 @@ int cli_table_orphans(struct cli *cli)
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
     bool has_removed_all =
-        reply_number(made, "removed-files") >= reply_number(made, "orphan-files");
+        json_u64_or(made, "removed-files", 0) >= json_u64_or(made, "orphan-files", 0);
     struct json_iter iter = json_iter(json_get(made, "examples"));
     while (json_next(&iter, NULL, &name)) {
         struct str text = {"", 0};
@@ -161,16 +161,16 @@ int cli_table_orphans(struct cli *cli)
                   cli->dry_run      ? "would remove"
                   : has_removed_all ? "removed"
                                     : "found no use for",
-                  reply_number(made, "orphan-files"), reply_number(made, "listed-files"),
-                  reply_number(made, "orphan-bytes"), reply_number(made, "young-files"));
+                  json_u64_or(made, "orphan-files", 0), json_u64_or(made, "listed-files", 0),
+                  json_u64_or(made, "orphan-bytes", 0), json_u64_or(made, "young-files", 0));
     if (!cli->dry_run && !has_removed_all)
         print_condemned(cli, made);
     print_policy(cli, made);
     print_delta_wait(cli, made);
     cost_print_freed(cli, made, "orphan-bytes");
-    if (reply_number(made, "needs-max-share") > 0)
+    if (json_u64_or(made, "needs-max-share", 0) > 0)
         (void)fprintf(cli->out, "so many files go only with --max-share %" PRIu64 "\n",
-                      reply_number(made, "needs-max-share"));
+                      json_u64_or(made, "needs-max-share", 0));
     return CLI_OK;
 }
 
@@ -183,17 +183,17 @@ int cli_table_rewrite_manifests(struct cli *cli)
     int exit_code = table_task_run(cli, &rewrite, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
-    if (reply_number(made, "rewritten-manifests") == 0)
+    if (json_u64_or(made, "rewritten-manifests", 0) == 0)
         (void)fprintf(cli->out, "the manifests are good as they are\n");
-    else if (reply_number(made, "entries") == 0)
+    else if (json_u64_or(made, "entries", 0) == 0)
         (void)fprintf(cli->out, "%s %" PRIu64 " manifests that list no live file\n",
                       cli->dry_run ? "would drop" : "dropped",
-                      reply_number(made, "rewritten-manifests"));
+                      json_u64_or(made, "rewritten-manifests", 0));
     else
         (void)fprintf(
             cli->out, "%s %" PRIu64 " manifests with %" PRIu64 " files into %" PRIu64 "\n",
-            cli->dry_run ? "would merge" : "merged", reply_number(made, "rewritten-manifests"),
-            reply_number(made, "entries"), reply_number(made, "added-manifests"));
+            cli->dry_run ? "would merge" : "merged", json_u64_or(made, "rewritten-manifests", 0),
+            json_u64_or(made, "entries", 0), json_u64_or(made, "added-manifests", 0));
     return CLI_OK;
 }
 
@@ -204,20 +204,20 @@ static struct str worth_of(struct cli *cli, const struct json *item)
 {
     const struct json *saves = json_get(item, "saves");
     const struct json *costs = json_get(item, "costs");
-    uint64_t scans = reply_number(item, "paid-after-scans");
+    uint64_t scans = json_u64_or(item, "paid-after-scans", 0);
     if (saves == NULL)
         return STR("");
     struct str text =
         arena_printf(cli->arena,
                      "; at best %" PRIu64 " requests fewer in each full scan for %" PRIu64
                      " MiB and at most %" PRIu64 " CPU seconds",
-                     reply_number(saves, "requests-per-scan"), reply_number(costs, "bytes") >> 20,
-                     reply_number(costs, "cpu-seconds"));
+                     json_u64_or(saves, "requests-per-scan", 0),
+                     json_u64_or(costs, "bytes", 0) >> 20, json_u64_or(costs, "cpu-seconds", 0));
     if (scans == 0)
         return text;
     return arena_printf(
         cli->arena, "%.*s: %s %.*s with the old files, paid after %" PRIu64 " scans", STR_ARG(text),
-        cost_money(cli, costs, "dollars").data, STR_ARG(reply_text(costs, "currency")), scans);
+        cost_money(cli, costs, "dollars").data, STR_ARG(json_text(costs, "currency")), scans);
 }
 
 static int print_advice(struct cli *cli, const struct json *advice)
@@ -228,11 +228,10 @@ static int print_advice(struct cli *cli, const struct json *advice)
     const struct json *item;
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &item)) {
-        bool is_due = false;
-        (void)json_as_bool(json_get(item, "due"), &is_due);
-        const struct str cells[] = {reply_text(item, "kind"), is_due ? STR("yes") : STR("no"),
+        bool is_due = json_bool_or(item, "due", false);
+        const struct str cells[] = {json_text(item, "kind"), is_due ? STR("yes") : STR("no"),
                                     arena_printf(cli->arena, "%.*s%.*s",
-                                                 STR_ARG(reply_text(item, "why")),
+                                                 STR_ARG(json_text(item, "why")),
                                                  STR_ARG(worth_of(cli, item)))};
         table_row(&table, cells);
     }

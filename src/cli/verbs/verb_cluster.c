@@ -28,40 +28,32 @@ static int fetch(struct client *client, const struct json **out)
     return CLI_OK;
 }
 
-static bool flag_of(const struct json *object, const char *key)
-{
-    bool flag = false;
-    (void)json_as_bool(json_get(object, key), &flag);
-    return flag;
-}
-
 static int64_t tolerance_of(const struct json *group)
 {
-    int64_t tolerance = -1;
-    (void)json_as_i64(json_get(group, "failure-tolerance"), &tolerance);
+    int64_t tolerance = json_i64_or(group, "failure-tolerance", -1);
     return tolerance;
 }
 
 /* A single node has no name, so its id is shown. */
 static struct str label_of(const struct json *member)
 {
-    struct str name = reply_text(member, "name");
-    return name.size > 0 ? name : reply_text(member, "node-id");
+    struct str name = json_text(member, "name");
+    return name.size > 0 ? name : json_text(member, "node-id");
 }
 
 /* What keeps a member from doing all of its work; NULL: nothing. Nodes of earlier versions report
  * only which members are down. */
 static const char *trouble_of(const struct json *member)
 {
-    if (flag_of(member, "too-old"))
+    if (json_bool_or(member, "too-old", false))
         return "too old";
-    if (!flag_of(member, "connected"))
+    if (!json_bool_or(member, "connected", false))
         return "down";
-    if (flag_of(member, "log-stands"))
+    if (json_bool_or(member, "log-stands", false))
         return "log is stuck";
-    if (flag_of(member, "disk-full"))
+    if (json_bool_or(member, "disk-full", false))
         return "disk full";
-    return flag_of(member, "behind") ? "far behind" : NULL;
+    return json_bool_or(member, "behind", false) ? "far behind" : NULL;
 }
 
 /* The leader; "" when none is known. */
@@ -70,7 +62,7 @@ static struct str leader_of(const struct json *group)
     struct json_iter iter = json_iter(json_get(group, "members"));
     const struct json *member;
     while (json_next(&iter, NULL, &member))
-        if (flag_of(member, "is-leader"))
+        if (json_bool_or(member, "is-leader", false))
             return label_of(member);
     return STR("");
 }
@@ -80,15 +72,15 @@ static struct str number_cell(struct arena *arena, const struct json *object, co
     const struct json *value = json_get(object, key);
     if (value == NULL)
         return (struct str){NULL, 0};
-    return arena_printf(arena, "%llu", (unsigned long long)reply_number(object, key));
+    return arena_printf(arena, "%llu", (unsigned long long)json_u64_or(object, key, 0));
 }
 
 /* Nodes of 0.2.0 report no versions. */
 static struct str version_cell(struct arena *arena, const struct json *member)
 {
-    if (reply_number(member, "version") == 0)
+    if (json_u64_or(member, "version", 0) == 0)
         return (struct str){NULL, 0};
-    return arena_printf(arena, "%llu", (unsigned long long)reply_number(member, "version"));
+    return arena_printf(arena, "%llu", (unsigned long long)json_u64_or(member, "version", 0));
 }
 
 static int print_members(struct cli *cli, const struct json *group)
@@ -101,21 +93,23 @@ static int print_members(struct cli *cli, const struct json *group)
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &member)) {
         const char *trouble = trouble_of(member);
-        bool up = flag_of(member, "connected");
-        const char *state = flag_of(member, "is-leader") ? "leader" : up ? "up" : trouble;
+        bool up = json_bool_or(member, "connected", false);
+        const char *state = json_bool_or(member, "is-leader", false) ? "leader"
+                            : up                                     ? "up"
+                                                                     : trouble;
         struct str word = trouble == NULL || !up
                               ? str_from(state)
                               : arena_printf(cli->arena, "%s, %s", state, trouble);
-        const struct str cells[] = {reply_text(member, "name"),
-                                    reply_text(member, "node-id"),
-                                    reply_text(member, "role"),
+        const struct str cells[] = {json_text(member, "name"),
+                                    json_text(member, "node-id"),
+                                    json_text(member, "role"),
                                     word,
-                                    reply_text(member, "peer-address"),
+                                    json_text(member, "peer-address"),
                                     number_cell(cli->arena, member, "match-index"),
                                     number_cell(cli->arena, member, "lag"),
                                     number_cell(cli->arena, member, "silent-ms"),
                                     version_cell(cli->arena, member),
-                                    reply_text(member, "release")};
+                                    json_text(member, "release")};
         table_row(&table, cells);
     }
     return table_print(&table);
@@ -127,7 +121,7 @@ static const char *why_stopped(const struct json *group)
     struct json_iter iter = json_iter(json_get(group, "members"));
     const struct json *member;
     while (json_next(&iter, NULL, &member))
-        if (flag_of(member, "connected") && flag_of(member, "disk-full"))
+        if (json_bool_or(member, "connected", false) && json_bool_or(member, "disk-full", false))
             return "WRITES REFUSED: too few voters have room on their disks; free some space";
     return "NO MAJORITY: nothing can be written until voters come back";
 }
@@ -137,20 +131,21 @@ static bool has_too_old(const struct json *group)
     struct json_iter iter = json_iter(json_get(group, "members"));
     const struct json *member;
     while (json_next(&iter, NULL, &member))
-        if (flag_of(member, "too-old"))
+        if (json_bool_or(member, "too-old", false))
             return true;
     return false;
 }
 
 static void print_version(struct cli *cli, const struct json *group)
 {
-    struct str waits_for = reply_text(group, "version-waits-for");
-    if (reply_number(group, "cluster-version") == 0)
+    struct str waits_for = json_text(group, "version-waits-for");
+    if (json_u64_or(group, "cluster-version", 0) == 0)
         return;
-    fprintf(cli->out, "version  %llu", (unsigned long long)reply_number(group, "cluster-version"));
+    fprintf(cli->out, "version  %llu",
+            (unsigned long long)json_u64_or(group, "cluster-version", 0));
     if (waits_for.size > 0)
         fprintf(cli->out, ", not %llu yet: %.*s",
-                (unsigned long long)reply_number(group, "newest-version"), STR_ARG(waits_for));
+                (unsigned long long)json_u64_or(group, "newest-version", 0), STR_ARG(waits_for));
     fputc('\n', cli->out);
 }
 
@@ -161,18 +156,18 @@ static void print_summary(struct cli *cli, const struct json *group)
     fprintf(cli->out,
             "cluster  %.*s\nleader   %.*s\nterm     %llu\nindex    %llu committed, %llu "
             "applied here\n",
-            STR_ARG(reply_text(group, "cluster-id")),
+            STR_ARG(json_text(group, "cluster-id")),
             STR_ARG(leader.size > 0 ? leader : STR("none known")),
-            (unsigned long long)reply_number(group, "term"),
-            (unsigned long long)reply_number(group, "commit-index"),
-            (unsigned long long)reply_number(group, "applied-index"));
+            (unsigned long long)json_u64_or(group, "term", 0),
+            (unsigned long long)json_u64_or(group, "commit-index", 0),
+            (unsigned long long)json_u64_or(group, "applied-index", 0));
     print_version(cli, group);
     if (tolerance < 0)
         fprintf(cli->out, "health   %s\n", why_stopped(group));
     else
         fprintf(cli->out, "health   %lld more voter%s may fail%s%s\n", (long long)tolerance,
                 tolerance == 1 ? "" : "s",
-                flag_of(group, "joint") ? "; the membership is changing" : "",
+                json_bool_or(group, "joint", false) ? "; the membership is changing" : "",
                 has_too_old(group) ? "; a member is SHUT OUT: start it with a newer tarn" : "");
 }
 
@@ -229,9 +224,9 @@ static int look_for(struct client *client, const char *wanted, struct str *out_i
     int exit_code = fetch(client, &group);
     struct json_iter iter = json_iter(json_get(group, "members"));
     while (exit_code == CLI_OK && json_next(&iter, NULL, &member))
-        if (str_is(reply_text(member, "name"), wanted) ||
-            str_is(reply_text(member, "node-id"), wanted)) {
-            *out_id = reply_text(member, "node-id");
+        if (str_is(json_text(member, "name"), wanted) ||
+            str_is(json_text(member, "node-id"), wanted)) {
+            *out_id = json_text(member, "node-id");
             return CLI_OK;
         }
     if (exit_code != CLI_OK)
@@ -369,12 +364,13 @@ int cli_cluster_critical(struct cli *cli)
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &member)) {
         const char *trouble = trouble_of(member);
-        bool votes = str_is(reply_text(member, "role"), "voter");
-        bool is_critical =
-            json_get(member, "critical") == NULL ? tolerance <= 0 : flag_of(member, "critical");
+        bool votes = str_is(json_text(member, "role"), "voter");
+        bool is_critical = json_get(member, "critical") == NULL
+                               ? tolerance <= 0
+                               : json_bool_or(member, "critical", false);
         if (!votes || (trouble == NULL && !is_critical))
             continue;
-        const struct str cells[] = {reply_text(member, "name"), reply_text(member, "node-id"),
+        const struct str cells[] = {json_text(member, "name"), json_text(member, "node-id"),
                                     trouble == NULL ? STR("losing it stops writes")
                                                     : str_from(trouble)};
         table_row(&table, cells);
@@ -386,8 +382,9 @@ int cli_cluster_critical(struct cli *cli)
 
 static bool is_healthy(const struct json *group)
 {
-    return tolerance_of(group) >= 0 && leader_of(group).size > 0 && flag_of(group, "ready") &&
-           !flag_of(group, "failed") && !flag_of(group, "diverged") && !has_too_old(group);
+    return tolerance_of(group) >= 0 && leader_of(group).size > 0 &&
+           json_bool_or(group, "ready", false) && !json_bool_or(group, "failed", false) &&
+           !json_bool_or(group, "diverged", false) && !has_too_old(group);
 }
 
 static void print_health(struct cli *cli, const struct json *group)
@@ -401,13 +398,13 @@ static void print_health(struct cli *cli, const struct json *group)
     fprintf(cli->out, "%s  %s  leader %.*s  term %llu  commit %llu ", clock,
             is_healthy(group) ? "healthy" : "UNHEALTHY",
             STR_ARG(leader_of(group).size > 0 ? leader_of(group) : STR("none")),
-            (unsigned long long)reply_number(group, "term"),
-            (unsigned long long)reply_number(group, "commit-index"));
+            (unsigned long long)json_u64_or(group, "term", 0),
+            (unsigned long long)json_u64_or(group, "commit-index", 0));
     while (json_next(&iter, NULL, &member)) {
         const char *trouble = trouble_of(member);
-        bool up = flag_of(member, "connected");
+        bool up = json_bool_or(member, "connected", false);
         fprintf(cli->out, " %.*s:%s", STR_ARG(label_of(member)), up ? "up" : "DOWN");
-        if (trouble != NULL && (up || flag_of(member, "too-old")))
+        if (trouble != NULL && (up || json_bool_or(member, "too-old", false)))
             fprintf(cli->out, "(%s)", trouble);
     }
     fputc('\n', cli->out);

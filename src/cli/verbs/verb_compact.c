@@ -41,8 +41,8 @@ static void print_refusal(struct cli *cli, const struct json *made)
     struct str reason = STR("");
     if (!json_as_str(json_get(made, "reason"), &reason))
         return;
-    (void)fprintf(cli->out,
-                  "%" PRIu64 " files stay as they are: ", reply_number(made, "refused-data-files"));
+    (void)fprintf(cli->out, "%" PRIu64 " files stay as they are: ",
+                  json_u64_or(made, "refused-data-files", 0));
     print_safe(cli->out, reason);
     (void)fputc('\n', cli->out);
 }
@@ -54,30 +54,30 @@ int cli_table_compact(struct cli *cli)
     int exit_code = table_task_run(cli, &compact, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
-    (void)fprintf(cli->out,
-                  "%s %" PRIu64 " of %" PRIu64 " data files, %" PRIu64 " bytes, into %" PRIu64 "\n",
-                  cli->dry_run ? "would compact" : "compacted",
-                  reply_number(made, "rewritten-data-files"), reply_number(made, "data-files"),
-                  reply_number(made, "rewritten-bytes"), reply_number(made, "added-data-files"));
-    if (reply_number(made, "engine-bytes") > 0)
+    (void)fprintf(
+        cli->out, "%s %" PRIu64 " of %" PRIu64 " data files, %" PRIu64 " bytes, into %" PRIu64 "\n",
+        cli->dry_run ? "would compact" : "compacted", json_u64_or(made, "rewritten-data-files", 0),
+        json_u64_or(made, "data-files", 0), json_u64_or(made, "rewritten-bytes", 0),
+        json_u64_or(made, "added-data-files", 0));
+    if (json_u64_or(made, "engine-bytes", 0) > 0)
         (void)fprintf(cli->out, "%" PRIu64 " bytes %s to the queue of the engine\n",
-                      reply_number(made, "engine-bytes"), cli->dry_run ? "would go" : "went");
-    if (reply_number(made, "rewriter-groups") > 0)
+                      json_u64_or(made, "engine-bytes", 0), cli->dry_run ? "would go" : "went");
+    if (json_u64_or(made, "rewriter-groups", 0) > 0)
         (void)fprintf(
             cli->out,
             "the worker's rewriter did %" PRIu64 " groups, %" PRIu64 " of them on a GPU\n",
-            reply_number(made, "rewriter-groups"), reply_number(made, "rewriter-gpu-groups"));
-    if (reply_number(made, "unfit-data-files") > 0)
+            json_u64_or(made, "rewriter-groups", 0), json_u64_or(made, "rewriter-gpu-groups", 0));
+    if (json_u64_or(made, "unfit-data-files", 0) > 0)
         (void)fprintf(cli->out, "%" PRIu64 " new files do not suit GPUs; the task's log says why\n",
-                      reply_number(made, "unfit-data-files"));
+                      json_u64_or(made, "unfit-data-files", 0));
     print_refusal(cli, made);
     return CLI_OK;
 }
 
 static void print_column(struct cli *cli, const struct json *column)
 {
-    (void)fprintf(cli->out, "%12" PRIu64 "  ", reply_number(column, "distinct-values"));
-    print_safe(cli->out, reply_text(column, "name"));
+    (void)fprintf(cli->out, "%12" PRIu64 "  ", json_u64_or(column, "distinct-values", 0));
+    print_safe(cli->out, json_text(column, "name"));
     (void)fputc('\n', cli->out);
 }
 
@@ -91,8 +91,8 @@ int cli_table_analyze(struct cli *cli)
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
     (void)fprintf(cli->out, "%s %" PRIu64 " of %" PRIu64 " data files, %" PRIu64 " bytes\n",
-                  cli->dry_run ? "would read" : "read", reply_number(made, "read-data-files"),
-                  reply_number(made, "data-files"), reply_number(made, "read-bytes"));
+                  cli->dry_run ? "would read" : "read", json_u64_or(made, "read-data-files", 0),
+                  json_u64_or(made, "data-files", 0), json_u64_or(made, "read-bytes", 0));
     if (json_as_str(json_get(made, "reason"), &reason)) {
         print_safe(cli->out, reason);
         (void)fputc('\n', cli->out);

@@ -32,22 +32,22 @@ int cli_table_verify(struct cli *cli)
     int exit_code = table_task_run(cli, &verify, &made);
     if (exit_code != CLI_OK)
         return exit_code;
-    uint64_t problems = reply_number(made, "problems");
+    uint64_t problems = json_u64_or(made, "problems", 0);
     if (cli->format != CLI_TABLE)
         return problems == 0 ? CLI_OK : CLI_FAILURE;
     for (struct json_iter iter = json_iter(json_get(made, "examples"));
          json_next(&iter, NULL, &problem);) {
-        struct str user = reply_text(problem, "needed-by");
-        print_line(cli->out, arena_printf(cli->arena, "%.*s: %.*s%s%.*s",
-                                          STR_ARG(reply_text(problem, "file")),
-                                          STR_ARG(reply_text(problem, "what")),
-                                          user.size > 0 ? "; needed by " : "", STR_ARG(user)));
+        struct str user = json_text(problem, "needed-by");
+        print_line(cli->out,
+                   arena_printf(cli->arena, "%.*s: %.*s%s%.*s", STR_ARG(json_text(problem, "file")),
+                                STR_ARG(json_text(problem, "what")),
+                                user.size > 0 ? "; needed by " : "", STR_ARG(user)));
     }
     (void)fprintf(cli->out,
                   "%" PRIu64 " files of %" PRIu64 " manifests, %" PRIu64 " bytes; %" PRIu64
                   " problems\n",
-                  reply_number(made, "files"), reply_number(made, "manifests"),
-                  reply_number(made, "bytes"), problems);
+                  json_u64_or(made, "files", 0), json_u64_or(made, "manifests", 0),
+                  json_u64_or(made, "bytes", 0), problems);
     return problems == 0 ? CLI_OK : CLI_FAILURE;
 }
 
@@ -76,18 +76,18 @@ static void print_values(struct cli *cli, const char *title, const struct json *
 
 static void print_lost_file(struct cli *cli, const struct json *lost)
 {
-    struct str kind = reply_text(lost, "kind");
-    uint64_t rows = reply_number(lost, "rows");
-    print_line(cli->out, arena_printf(cli->arena, "%.*s: %.*s", STR_ARG(reply_text(lost, "file")),
-                                      STR_ARG(reply_text(lost, "what"))));
+    struct str kind = json_text(lost, "kind");
+    uint64_t rows = json_u64_or(lost, "rows", 0);
+    print_line(cli->out, arena_printf(cli->arena, "%.*s: %.*s", STR_ARG(json_text(lost, "file")),
+                                      STR_ARG(json_text(lost, "what"))));
     if (str_is(kind, "manifest-list"))
         (void)fprintf(cli->out,
                       "  a manifest list: snapshot %" PRIu64 " is undone, which added %" PRIu64
                       " rows\n",
-                      reply_number(lost, "snapshot-id"), rows);
+                      json_u64_or(lost, "snapshot-id", 0), rows);
     else if (str_ends(kind, STR("manifest")))
         (void)fprintf(cli->out, "  a manifest of %" PRIu64 " files with %" PRIu64 " %s\n",
-                      reply_number(lost, "files"), rows,
+                      json_u64_or(lost, "files", 0), rows,
                       str_is(kind, "manifest") ? "rows" : "deletes");
     else
         (void)fprintf(cli->out, "  %" PRIu64 " %s\n", rows,
@@ -99,23 +99,23 @@ static void print_lost_file(struct cli *cli, const struct json *lost)
 static void print_losses(struct cli *cli, const struct json *found)
 {
     const struct json *all = json_get(found, "lost"), *lost;
-    uint64_t count = reply_number(found, "lost-files");
+    uint64_t count = json_u64_or(found, "lost-files", 0);
     for (struct json_iter iter = json_iter(all); json_next(&iter, NULL, &lost);)
         print_lost_file(cli, lost);
     if (count > json_size(all))
         (void)fprintf(cli->out, "and %" PRIu64 " more files\n", count - json_size(all));
-    if (reply_number(found, "unchecked-files") > 0)
+    if (json_u64_or(found, "unchecked-files", 0) > 0)
         (void)fprintf(cli->out,
                       "%" PRIu64
                       " files cannot be checked, and stay; `tarn table verify` says why\n",
-                      reply_number(found, "unchecked-files"));
+                      json_u64_or(found, "unchecked-files", 0));
     if (count == 0)
         (void)fputs("the branch main has lost no file, so there is nothing to repair\n"
                     "for damage to other refs, old snapshots or a Delta log, see docs/damage.md\n",
                     cli->out);
     else
         (void)fprintf(cli->out, "%" PRIu64 " files with %" PRIu64 " rows are lost\n", count,
-                      reply_number(found, "lost-rows"));
+                      json_u64_or(found, "lost-rows", 0));
     if (property_flag(found, "revives-deleted-rows", false))
         (void)fputs("deletes are lost too: a repair brings deleted rows back\n", cli->out);
     (void)fflush(cli->out);
@@ -145,7 +145,7 @@ int cli_table_repair(struct cli *cli)
     int exit_code = table_task_run(&quiet, &look, &found);
     if (exit_code != CLI_OK)
         return exit_code;
-    bool is_done = cli->dry_run || reply_number(found, "lost-files") == 0;
+    bool is_done = cli->dry_run || json_u64_or(found, "lost-files", 0) == 0;
     if (cli->format == CLI_TABLE)
         print_losses(cli, found);
     else if (is_done)
@@ -159,14 +159,14 @@ int cli_table_repair(struct cli *cli)
                              "those rows again");
     if (!print_confirm(cli, "give up the lost rows of the table", cli->args->words[0], &exit_code))
         return exit_code;
-    struct confirmed confirmed = {*cli, reply_text(found, "losses")};
+    struct confirmed confirmed = {*cli, json_text(found, "losses")};
     exit_code = table_task_run(&confirmed.cli, &repair, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
-    if (reply_number(made, "new-snapshot-id") == 0)
+    if (json_u64_or(made, "new-snapshot-id", 0) == 0)
         print_losses(cli, made);
     else
         (void)fprintf(cli->out, "committed snapshot %" PRIu64 " without the lost files\n",
-                      reply_number(made, "new-snapshot-id"));
+                      json_u64_or(made, "new-snapshot-id", 0));
     return CLI_OK;
 }

@@ -49,9 +49,9 @@ static int find_target(struct cli *cli, struct target *out)
         named == NULL ? client_manage(cli, "GET", STR("/warehouse"), STR(""), &reply) : CLI_OK;
     for (struct json_iter iter = json_iter(json_get(reply.json, "warehouses"));
          exit_code == CLI_OK && json_next(&iter, NULL, &each);) {
-        struct str root = place_of(reply_text(each, "location")), place = place_of(out->path);
+        struct str root = place_of(json_text(each, "location")), place = place_of(out->path);
         if (str_starts(place, root) && (place.size == root.size || place.data[root.size] == '/'))
-            warehouse = reply_text(each, "name");
+            warehouse = json_text(each, "name");
     }
     if (exit_code == CLI_OK && warehouse.size == 0)
         exit_code = client_warehouse(cli, &named);
@@ -80,7 +80,7 @@ static int post(const struct target *target, const char *verb, struct str more, 
 static struct str time_text(struct cli *cli, const struct json *object, const char *key)
 {
     char text[TIMEFMT_SIZE];
-    timefmt_iso_ms(reply_number(object, key), text);
+    timefmt_iso_ms(json_u64_or(object, key, 0), text);
     return arena_printf(cli->arena, "%.10s %.8s UTC", text, text + 11);
 }
 
@@ -94,8 +94,8 @@ static struct str cause_text(struct cli *cli, const struct json *cause)
                                            {"delta-log", "the cleanup of the Delta log"},
                                            {"hive-drop", "the drop of a Hive table or partition"},
                                            {"hive-rename", "a rename in Hive, which copies files"}};
-    struct str reason = reply_text(cause, "reason");
-    struct str table = reply_text(cause, "table"), by = reply_text(cause, "by");
+    struct str reason = json_text(cause, "reason");
+    struct str table = json_text(cause, "table"), by = json_text(cause, "by");
     struct buf text;
     buf_init(&text, cli->arena, SIZE_MAX);
     for (size_t i = 0; i < COUNTOF(words); i++)
@@ -103,11 +103,11 @@ static struct str cause_text(struct cli *cli, const struct json *cause)
     buf_str(&text, reason);
     if (table.size > 0)
         buf_printf(&text, " of %.*s", STR_ARG(table));
-    if (reply_number(cause, "task") != 0)
-        buf_printf(&text, " (task %" PRIu64 ")", reply_number(cause, "task"));
+    if (json_u64_or(cause, "task", 0) != 0)
+        buf_printf(&text, " (task %" PRIu64 ")", json_u64_or(cause, "task", 0));
     if (by.size > 0)
         buf_printf(&text, ", by %.*s", STR_ARG(by));
-    if (reply_number(cause, "decided-ms") != 0)
+    if (json_u64_or(cause, "decided-ms", 0) != 0)
         buf_printf(&text, ", at %s", time_text(cli, cause, "decided-ms").data);
     return buf_view(&text);
 }
@@ -121,7 +121,7 @@ static void say(struct cli *cli, struct str sentence)
 static void say_cause(struct cli *cli, const char *begin, const struct json *cause,
                       const char *time_key)
 {
-    bool has_time = reply_number(cause, time_key) != 0;
+    bool has_time = json_u64_or(cause, time_key, 0) != 0;
     say(cli, arena_printf(cli->arena, "%s %s. The cause is %.*s.", begin,
                           has_time ? time_text(cli, cause, time_key).data : "any moment",
                           STR_ARG(cause_text(cli, cause))));
@@ -130,8 +130,8 @@ static void say_cause(struct cli *cli, const char *begin, const struct json *cau
 static void say_need(struct cli *cli, const struct json *need, bool is_safe)
 {
     const struct json *deletion = json_get(need, "deletion");
-    struct str id = reply_text(need, "id"), table = reply_text(need, "table");
-    bool is_live = str_is(reply_text(need, "state"), "live");
+    struct str id = json_text(need, "id"), table = json_text(need, "table");
+    bool is_live = str_is(json_text(need, "state"), "live");
     if (deletion == NULL)
         say(cli, arena_printf(cli->arena,
                               is_live ? "The table %.*s needs the file."
@@ -140,7 +140,7 @@ static void say_need(struct cli *cli, const struct json *need, bool is_safe)
     if (deletion == NULL || is_safe)
         return;
     say_cause(cli, "The file may be deleted from", deletion, "due-ms");
-    if (str_is(reply_text(deletion, "reason"), "purge") && reply_number(deletion, "due-ms") != 0)
+    if (str_is(json_text(deletion, "reason"), "purge") && json_u64_or(deletion, "due-ms", 0) != 0)
         say(cli, arena_printf(cli->arena, "`tarn undrop restore %.*s` brings the table back.",
                               STR_ARG(id)));
 }
@@ -149,14 +149,14 @@ static void say_kept(struct cli *cli, const struct json *answer, const struct bu
 {
     const struct json *restored = json_get(answer, "restored"), *need;
     const struct json *needs = json_get(answer, "named-by");
-    struct str by = reply_text(restored, "by");
+    struct str by = json_text(restored, "by");
     size_t count = BUF_COUNT(*entries, const struct json *);
     bool is_safe = restored != NULL;
     for (struct json_iter iter = json_iter(needs); json_next(&iter, NULL, &need);)
         is_safe |= json_get(need, "deletion") == NULL;
     if (restored != NULL)
         say(cli, arena_printf(cli->arena, "tarn keeps %.*s, which %.*s has restored at %s.",
-                              STR_ARG(reply_text(restored, "path")),
+                              STR_ARG(json_text(restored, "path")),
                               STR_ARG(by.size > 0 ? by : STR("a user")),
                               time_text(cli, restored, "restored-ms").data));
     for (struct json_iter iter = json_iter(needs); json_next(&iter, NULL, &need);)
@@ -168,7 +168,7 @@ static void say_kept(struct cli *cli, const struct json *answer, const struct bu
                   "due-ms");
     if (count + json_size(needs) > 0)
         say(cli, STR("`tarn files restore PATH` keeps the file."));
-    else if (str_is(reply_text(answer, "found"), "folder"))
+    else if (str_is(json_text(answer, "found"), "folder"))
         say(cli, STR("This is a folder. Ask about one of its files."));
     else
         say(cli, STR("No deletion of the file waits. No Iceberg table and no Hive table names it, "
@@ -203,12 +203,12 @@ static int ask_why(const struct target *target, const struct json **out, struct 
         if (exit_code != CLI_OK)
             return exit_code;
         *out = page == 1 ? reply.json : *out;
-        bool exists = str_is(reply_text(*out, "found"), "file");
+        bool exists = str_is(json_text(*out, "found"), "file");
         for (struct json_iter iter =
                  json_iter(json_get(reply.json, exists ? "condemned" : "deleted"));
              json_next(&iter, NULL, &each);)
             buf_append(out_entries, &each, sizeof(const struct json *));
-        struct str token = reply_text(reply.json, "next-page-token");
+        struct str token = json_text(reply.json, "next-page-token");
         if (token.size == 0)
             return CLI_OK;
         if (page % 10 == 0)
@@ -230,7 +230,7 @@ static int print_answer(struct cli *cli, const struct json *answer, const struct
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, answer, paged);
-    jw_put_array(&w, str_is(reply_text(answer, "found"), "missing") ? "deleted" : "condemned");
+    jw_put_array(&w, str_is(json_text(answer, "found"), "missing") ? "deleted" : "condemned");
     for (size_t i = 0; i < BUF_COUNT(*entries, const struct json *); i++)
         jw_value(&w, BUF_ITEMS(*entries, const struct json *)[i]);
     jw_end(&w);
@@ -254,7 +254,7 @@ int cli_files_why(struct cli *cli)
         return exit_code;
     if (cli->format != CLI_TABLE)
         return print_answer(cli, answer, &entries);
-    if (str_is(reply_text(answer, "found"), "missing"))
+    if (str_is(json_text(answer, "found"), "missing"))
         say_missing(cli, &entries);
     else
         say_kept(cli, answer, &entries);
@@ -267,7 +267,7 @@ static int must_exist(const struct target *target)
 {
     struct reply reply;
     int exit_code = post(target, "why", STR(",\"brief\":true"), &reply);
-    if (exit_code != CLI_OK || !str_is(reply_text(reply.json, "found"), "missing"))
+    if (exit_code != CLI_OK || !str_is(json_text(reply.json, "found"), "missing"))
         return exit_code;
     return print_problem(target->cli, CLI_NOT_FOUND, "there is no such file or folder",
                          "only a file that still waits for its deletion can be restored",
@@ -299,7 +299,7 @@ int cli_files_release(struct cli *cli)
 static int restored_row(void *context, const struct json *each)
 {
     struct print_table *table = context;
-    const struct str cells[] = {reply_text(each, "path"), reply_text(each, "by"),
+    const struct str cells[] = {json_text(each, "path"), json_text(each, "by"),
                                 time_text(table->cli, each, "restored-ms")};
     table_row(table, cells);
     return CLI_OK;

@@ -47,8 +47,8 @@ static void draw_row(struct cli *cli, const struct json *worker, size_t gpu)
     print_safe(cli->out,
                arena_printf(cli->arena, "  %s  %-4.*s  %-12.*s  %.*s  %.*s",
                             is_busy(worker, gpu) ? "busy " : "free ",
-                            STR_ARG(reply_text(about, "numa")), STR_ARG(reply_text(about, "cpus")),
-                            STR_ARG(reply_text(about, "id")), STR_ARG(reply_text(about, "model"))));
+                            STR_ARG(json_text(about, "numa")), STR_ARG(json_text(about, "cpus")),
+                            STR_ARG(json_text(about, "id")), STR_ARG(json_text(about, "model"))));
     (void)fputc('\n', cli->out);
 }
 
@@ -62,7 +62,7 @@ static int draw_worker(void *context, const struct json *worker)
         jw_value(&drawing->w, worker);
     if (count == 0 || cli->format != CLI_TABLE)
         return CLI_OK;
-    print_safe(cli->out, reply_text(worker, "name"));
+    print_safe(cli->out, json_text(worker, "name"));
     (void)fputs("\nGPU", cli->out);
     for (size_t gpu = 0; gpu < count; gpu++)
         (void)fprintf(cli->out, " %4zu", gpu);
@@ -142,33 +142,32 @@ static int print_rules(struct cli *cli, const struct json *advice)
     for (struct json_iter iter = json_iter(json_get(advice, "rules"));
          json_next(&iter, NULL, &rule);)
         table_row(&table, (const struct str[]){
-                              reply_text(rule, "wanted"),
-                              arena_printf(cli->arena, "%" PRIu64, reply_number(rule, "files")),
-                              reply_text(rule, "found")});
+                              json_text(rule, "wanted"),
+                              arena_printf(cli->arena, "%" PRIu64, json_u64_or(rule, "files", 0)),
+                              json_text(rule, "found")});
     return table_print(&table);
 }
 
 static void print_rewrite(struct cli *cli, const struct json *advice)
 {
     const struct json *rewrite = json_get(advice, "rewrite");
-    bool is_whole = reply_number(advice, "sampled-files") == reply_number(advice, "data-files");
-    bool needs_all = false;
-    (void)json_as_bool(json_get(rewrite, "needs-rewrite-all"), &needs_all);
+    bool is_whole = json_u64_or(advice, "sampled-files", 0) == json_u64_or(advice, "data-files", 0);
+    bool needs_all = json_bool_or(rewrite, "needs-rewrite-all", false);
     if (json_get(rewrite, "refused") != NULL) {
         (void)fputs("tarn cannot rewrite them: ", cli->out);
-        print_safe(cli->out, reply_text(rewrite, "refused"));
+        print_safe(cli->out, json_text(rewrite, "refused"));
         (void)fputc('\n', cli->out);
         return;
     }
     (void)fprintf(cli->out,
                   "a rewrite reads and writes %s%" PRIu64 " files with %s, in about %" PRIu64
                   " CPU seconds\n",
-                  is_whole ? "" : "about ", reply_number(rewrite, "files"),
-                  cost_bytes(cli, rewrite, "bytes").data, reply_number(rewrite, "cpu-seconds"));
+                  is_whole ? "" : "about ", json_u64_or(rewrite, "files", 0),
+                  cost_bytes(cli, rewrite, "bytes").data, json_u64_or(rewrite, "cpu-seconds", 0));
     if (json_get(rewrite, "cost") != NULL)
         (void)fprintf(cli->out, "that costs %s %.3s, with the old files until they expire\n",
-                      cost_money(cli, rewrite, "cost").data, reply_text(rewrite, "currency").data);
-    (void)fputs(!str_is(reply_text(advice, "layout"), "gpu")
+                      cost_money(cli, rewrite, "cost").data, json_text(rewrite, "currency").data);
+    (void)fputs(!str_is(json_text(advice, "layout"), "gpu")
                     ? "with the table's property write.layout=gpu, maintenance rewrites them "
                       "within its budget\n"
                 : needs_all
@@ -203,13 +202,13 @@ int gpu_advise(struct cli *cli)
     (void)fprintf(cli->out,
                   "%" PRIu64 " of %" PRIu64 " data files were read; %" PRIu64
                   " of them break a rule for readers on GPUs\n",
-                  reply_number(advice, "sampled-files"), reply_number(advice, "data-files"),
-                  reply_number(advice, "unfit-files"));
-    if (reply_number(advice, "other-formats") > 0)
+                  json_u64_or(advice, "sampled-files", 0), json_u64_or(advice, "data-files", 0),
+                  json_u64_or(advice, "unfit-files", 0));
+    if (json_u64_or(advice, "other-formats", 0) > 0)
         (void)fprintf(cli->out, "%" PRIu64 " more are no Parquet files, and were not judged\n",
-                      reply_number(advice, "other-formats"));
+                      json_u64_or(advice, "other-formats", 0));
     exit_code = print_rules(cli, advice);
-    if (reply_number(advice, "unfit-files") > 0)
+    if (json_u64_or(advice, "unfit-files", 0) > 0)
         print_rewrite(cli, advice);
     return exit_code;
 }

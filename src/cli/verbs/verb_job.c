@@ -14,12 +14,12 @@
 
 static struct str number_text(struct cli *cli, const struct json *object, const char *key)
 {
-    return arena_printf(cli->arena, "%" PRIu64, reply_number(object, key));
+    return arena_printf(cli->arena, "%" PRIu64, json_u64_or(object, key, 0));
 }
 
 static struct str time_text(struct cli *cli, const struct json *object, const char *key)
 {
-    uint64_t ms = reply_number(object, key);
+    uint64_t ms = json_u64_or(object, key, 0);
     char text[TIMEFMT_SIZE];
     if (ms == 0)
         return STR("-");
@@ -81,12 +81,11 @@ static int print_list(struct cli *cli, struct str path, const char *member,
 static int job_row(void *context, const struct json *job)
 {
     struct list *list = context;
-    bool paused = false;
-    (void)json_as_bool(json_get(job, "paused"), &paused);
-    struct str next = reply_text(job, "problem").size > 0 ? STR("stopped: see `tarn job get`")
-                                                          : time_text(list->cli, job, "next-ms");
-    const struct str cells[] = {reply_text(job, "name"), reply_text(job, "kind"),
-                                reply_text(job, "schedule"), paused ? STR("paused") : next,
+    bool paused = json_bool_or(job, "paused", false);
+    struct str next = json_text(job, "problem").size > 0 ? STR("stopped: see `tarn job get`")
+                                                         : time_text(list->cli, job, "next-ms");
+    const struct str cells[] = {json_text(job, "name"), json_text(job, "kind"),
+                                json_text(job, "schedule"), paused ? STR("paused") : next,
                                 number_text(list->cli, job, "last-task")};
     table_row(&list->table, cells);
     return CLI_OK;
@@ -102,14 +101,14 @@ static int task_row(void *context, const struct json *task)
 {
     struct list *list = context;
     const struct str cells[] = {number_text(list->cli, task, "id"),
-                                reply_text(task, "definition"),
-                                reply_text(task, "kind"),
-                                reply_text(task, "state"),
+                                json_text(task, "definition"),
+                                json_text(task, "kind"),
+                                json_text(task, "state"),
                                 number_text(list->cli, task, "attempt"),
                                 time_text(list->cli, task, "created-ms"),
-                                reply_text(task, "worker"),
-                                reply_text(task, "error"),
-                                reply_text(task, "waiting")};
+                                json_text(task, "worker"),
+                                json_text(task, "error"),
+                                json_text(task, "waiting")};
     table_row(&list->table, cells);
     return CLI_OK;
 }
@@ -133,7 +132,7 @@ static int worker_row(void *context, const struct json *worker)
     struct list *list = context;
     const struct json *capacity = json_get(worker, "capacity");
     const struct json *used = json_get(worker, "used");
-    const struct str cells[] = {reply_text(worker, "name"),
+    const struct str cells[] = {json_text(worker, "name"),
                                 number_text(list->cli, worker, "running"),
                                 number_text(list->cli, used, "cpu-milli"),
                                 number_text(list->cli, capacity, "cpu-milli"),

@@ -53,9 +53,9 @@ static void tell(const struct story *story, uint64_t time_ms, struct str text)
 
 static void tell_line(struct story *story, const struct json *line)
 {
-    const struct place place = {reply_number(line, "fence"), reply_number(line, "line")};
+    const struct place place = {json_u64_or(line, "fence", 0), json_u64_or(line, "line", 0)};
     uint64_t before = place.fence == story->said.fence ? story->said.line : 0;
-    struct str severity = reply_text(line, "severity");
+    struct str severity = json_text(line, "severity");
     struct arena *arena = story->cli->arena;
     if (!is_new(story, place))
         return;
@@ -67,12 +67,12 @@ static void tell_line(struct story *story, const struct json *line)
         return;
     }
     if (place.line > before + 1)
-        tell(story, reply_number(line, "time-ms"),
+        tell(story, json_u64_or(line, "time-ms", 0),
              arena_printf(arena, "  (%" PRIu64 " lines were left out)", place.line - before - 1));
     bool is_plain = str_is(severity, "INFO");
-    tell(story, reply_number(line, "time-ms"),
+    tell(story, json_u64_or(line, "time-ms", 0),
          arena_printf(arena, "  %.*s%s%.*s", is_plain ? 0 : (int)severity.size, severity.data,
-                      is_plain ? "" : ": ", STR_ARG(reply_text(line, "text"))));
+                      is_plain ? "" : ": ", STR_ARG(json_text(line, "text"))));
     story->said = place;
 }
 
@@ -81,7 +81,7 @@ static void tell_lines(struct story *story, uint64_t fence)
 {
     struct json_iter ahead = story->at;
     const struct json *line;
-    while (json_next(&ahead, NULL, &line) && reply_number(line, "fence") <= fence) {
+    while (json_next(&ahead, NULL, &line) && json_u64_or(line, "fence", 0) <= fence) {
         tell_line(story, line);
         story->at = ahead;
     }
@@ -92,46 +92,47 @@ static void tell_lines(struct story *story, uint64_t fence)
 /* `attempt`: a failure, or the task itself. */
 static void tell_begin(struct story *story, const struct json *attempt)
 {
-    uint64_t fence = reply_number(attempt, "fence");
+    uint64_t fence = json_u64_or(attempt, "fence", 0);
     if (fence > 0)
         tell_lines(story, fence - 1);
     if (is_new(story, (struct place){fence, BEGIN}))
-        tell(story, reply_number(attempt, "started-ms"),
+        tell(story, json_u64_or(attempt, "started-ms", 0),
              arena_printf(story->cli->arena, "attempt %" PRIu64 " begins on %.*s",
-                          reply_number(attempt, "attempt"),
-                          STR_ARG(reply_text(attempt, "worker"))));
+                          json_u64_or(attempt, "attempt", 0),
+                          STR_ARG(json_text(attempt, "worker"))));
     tell_lines(story, fence);
 }
 
 static void tell_failure(struct story *story, const struct json *failure)
 {
     tell_begin(story, failure);
-    if (is_new(story, (struct place){reply_number(failure, "fence"), END}))
-        tell(story, reply_number(failure, "ended-ms"),
+    if (is_new(story, (struct place){json_u64_or(failure, "fence", 0), END}))
+        tell(story, json_u64_or(failure, "ended-ms", 0),
              arena_printf(story->cli->arena, "attempt %" PRIu64 " on %.*s: %.*s (%.*s)",
-                          reply_number(failure, "attempt"), STR_ARG(reply_text(failure, "worker")),
-                          STR_ARG(reply_text(failure, "error")),
-                          STR_ARG(reply_text(failure, "error-class"))));
+                          json_u64_or(failure, "attempt", 0), STR_ARG(json_text(failure, "worker")),
+                          STR_ARG(json_text(failure, "error")),
+                          STR_ARG(json_text(failure, "error-class"))));
 }
 
 static void tell_all(struct story *story, const struct json *task)
 {
     struct json_iter failures = json_iter(json_get(task, "failures"));
     const struct json *failure;
-    struct str state = reply_text(task, "state");
+    struct str state = json_text(task, "state");
     uint64_t failed = 0;
     if (!story->has_begun)
-        tell(story, reply_number(task, "created-ms"),
-             arena_printf(story->cli->arena, "made: %.*s", STR_ARG(reply_text(task, "kind"))));
+        tell(story, json_u64_or(task, "created-ms", 0),
+             arena_printf(story->cli->arena, "made: %.*s", STR_ARG(json_text(task, "kind"))));
     while (json_next(&failures, NULL, &failure)) {
         tell_failure(story, failure);
-        failed = reply_number(failure, "fence");
+        failed = json_u64_or(failure, "fence", 0);
     }
-    if (reply_number(task, "fence") > failed && (str_is(state, "running") || str_is(state, "done")))
+    if (json_u64_or(task, "fence", 0) > failed &&
+        (str_is(state, "running") || str_is(state, "done")))
         tell_begin(story, task);
     tell_lines(story, UINT64_MAX);
-    if (reply_number(task, "ended-ms") != 0)
-        tell(story, reply_number(task, "ended-ms"), state);
+    if (json_u64_or(task, "ended-ms", 0) != 0)
+        tell(story, json_u64_or(task, "ended-ms", 0), state);
 }
 
 /* --- looking --- */
@@ -153,7 +154,7 @@ static int look(struct story *story, struct client *client, const char *name, bo
         exit_code = client_need(client, "GET", buf_view(&path), STR(""), &said);
     if (exit_code != CLI_OK)
         return exit_code;
-    *out_ended = reply_number(task.json, "ended-ms") != 0;
+    *out_ended = json_u64_or(task.json, "ended-ms", 0) != 0;
     story->at = json_iter(json_get(said.json, "lines"));
     if (cli->format == CLI_TABLE)
         tell_all(story, task.json);

@@ -74,7 +74,7 @@ int cli_policy_ls(struct cli *cli)
     table_init(&table, cli, titles, COUNTOF(titles));
     struct json_iter iter = json_iter(json_get(reply.json, "identifiers"));
     while (json_next(&iter, NULL, &item)) {
-        const struct str cells[] = {reply_text(item, "name")};
+        const struct str cells[] = {json_text(item, "name")};
         table_row(&table, cells);
     }
     return table_print(&table);

@@ -337,8 +337,8 @@ static int save_stopped(struct cli *cli, const char *out, struct place *out_plac
 static bool read_description(const struct json *answer, struct snapshot *out)
 {
     struct uuid cluster;
-    struct str digest = reply_text(answer, "digest");
-    if (!uuid_parse(reply_text(answer, "cluster-id"), &cluster) || digest.size != 32)
+    struct str digest = json_text(answer, "digest");
+    if (!uuid_parse(json_text(answer, "cluster-id"), &cluster) || digest.size != 32)
         return false;
     memcpy(out->cluster_id, cluster.bytes, sizeof(out->cluster_id));
     return hex_id_read(str_slice(digest, 0, 16), &out->meta.digest.high) &&
@@ -378,7 +378,7 @@ static int copy_answered(struct client *client, const struct json *answer, const
 {
     struct cli *cli = client->cli;
     struct diag diag = {.count = 0};
-    struct str path = reply_text(answer, "path");
+    struct str path = json_text(answer, "path");
     if (path.size == 0)
         return print_problem(cli, CLI_FAILURE, "this is not tarn's admin port",
                              "its answer names no snapshot", "check --admin-uri");

@@ -188,8 +188,7 @@ void verb_print_columns(struct cli *cli, const struct json *schema)
     const struct json *field;
     table_init(&table, cli, titles, 5);
     while (json_next(&iter, NULL, &field)) {
-        bool required = false;
-        (void)json_as_bool(json_get(field, "required"), &required);
+        bool required = json_bool_or(field, "required", false);
         const struct str cells[5] = {number_text(cli, json_get(field, "id")),
                                      text_of(field, "name"),
                                      type_text(cli, json_get(field, "type")),

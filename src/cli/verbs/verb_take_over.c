@@ -53,9 +53,9 @@ static int take_table(void *context, const struct json *table)
     struct take_over *self = context;
     const struct found found = {
         table,
-        client_name_text(&self->client, json_get(table, "namespace"), reply_text(table, "name")),
-        reply_text(table, "newer-metadata-location"), reply_flag(table, "imported"),
-        reply_flag(table, "continues")};
+        client_name_text(&self->client, json_get(table, "namespace"), json_text(table, "name")),
+        json_text(table, "newer-metadata-location"), json_bool_or(table, "imported", false),
+        json_bool_or(table, "continues", false)};
     if (++self->checked % 100 == 0 && self->cli->is_interactive)
         fprintf(self->cli->err, "%zu tables are checked\r", self->checked);
     /* In a warehouse that is owned, only imported tables change their standing. */
@@ -72,9 +72,9 @@ static int take_table(void *context, const struct json *table)
 static int take_dropped(void *context, const struct json *dropped)
 {
     struct take_over *self = context;
-    struct str name = client_name_text(&self->client, json_get(dropped, "namespace"),
-                                       reply_text(dropped, "name"));
-    if (reply_flag(dropped, "purge") && !reply_flag(dropped, "expired-snapshots"))
+    struct str name =
+        client_name_text(&self->client, json_get(dropped, "namespace"), json_text(dropped, "name"));
+    if (json_bool_or(dropped, "purge", false) && !json_bool_or(dropped, "expired-snapshots", false))
         buf_append(&self->purged, &name, sizeof(name));
     return CLI_OK;
 }
@@ -85,12 +85,12 @@ static int look(struct take_over *self)
     int exit_code = client_need(&self->client, "GET", path_of(self, "/ownership"), STR(""), &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    self->is_owned = reply_flag(reply.json, "owned");
+    self->is_owned = json_bool_or(reply.json, "owned", false);
     if (!self->is_owned && args_has(self->cli->args, "only"))
         return print_problem(self->cli, CLI_USAGE, "--only chooses among imported tables",
                              "this cluster does not own the warehouse yet",
                              "take over the whole warehouse");
-    if (!self->is_owned || reply_number(reply.json, "imported-tables") > 0)
+    if (!self->is_owned || json_u64_or(reply.json, "imported-tables", 0) > 0)
         exit_code = client_list(&self->client, path_of(self, "/ownership/tables"), "tables",
                                 take_table, self);
     if (exit_code == CLI_OK && !self->is_owned)
@@ -171,7 +171,7 @@ static int register_newer(struct take_over *self, const struct found *found)
     buf_init(&body, self->cli->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
-    jw_put_str(&w, "name", reply_text(found->table, "name"));
+    jw_put_str(&w, "name", json_text(found->table, "name"));
     jw_put_str(&w, "metadata-location", found->newer);
     jw_put_bool(&w, "overwrite", true);
     jw_end(&w);
@@ -218,7 +218,7 @@ static int take_warehouse(struct take_over *self)
                                 STR("{\"warehouse\":true}"), &reply);
     if (exit_code == CLI_OK)
         exit_code = client_need(&self->client, "GET", path_of(self, "/ownership"), STR(""), &reply);
-    if (exit_code != CLI_OK || reply_flag(reply.json, "owned"))
+    if (exit_code != CLI_OK || json_bool_or(reply.json, "owned", false))
         return exit_code;
     return print_problem(self->cli, CLI_FAILURE, "another cluster has taken the warehouse back",
                          NULL, "stop that cluster, and try again");

@@ -41,8 +41,7 @@ static int change(struct cli *cli, const char *method, struct str there, struct 
 
 static struct str yes_or_no(const struct json *object, const char *key)
 {
-    bool value = false;
-    (void)json_as_bool(json_get(object, key), &value);
+    bool value = json_bool_or(object, key, false);
     return value ? STR("yes") : STR("no");
 }
 
@@ -60,8 +59,8 @@ static struct str undrop_text(struct cli *cli, const struct json *warehouse)
 static void warehouse_row(struct print_table *table, const struct json *warehouse)
 {
     const struct str cells[] = {
-        reply_text(warehouse, "name"),     reply_text(warehouse, "location"),
-        reply_text(warehouse, "publish"),  undrop_text(table->cli, warehouse),
+        json_text(warehouse, "name"),      json_text(warehouse, "location"),
+        json_text(warehouse, "publish"),   undrop_text(table->cli, warehouse),
         yes_or_no(warehouse, "protected"), yes_or_no(warehouse, "has-secret")};
     table_row(table, cells);
 }
@@ -116,11 +115,11 @@ int cli_warehouse_purges(struct cli *cli)
     struct json_iter iter = json_iter(json_get(reply.json, "purges"));
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &purge)) {
-        uint64_t position = reply_number(purge, "position");
-        uint64_t removed = reply_number(purge, "removed-files");
-        const struct str cells[] = {reply_text(purge, "id"),
-                                    reply_text(purge, "type"),
-                                    reply_text(purge, "step"),
+        uint64_t position = json_u64_or(purge, "position", 0);
+        uint64_t removed = json_u64_or(purge, "removed-files", 0);
+        const struct str cells[] = {json_text(purge, "id"),
+                                    json_text(purge, "type"),
+                                    json_text(purge, "step"),
                                     arena_printf(cli->arena, "%llu", (unsigned long long)position),
                                     arena_printf(cli->arena, "%llu", (unsigned long long)removed),
                                     yes_or_no(purge, "has-left-files")};
@@ -299,12 +298,11 @@ int cli_warehouse_validate(struct cli *cli)
     struct print_table table;
     struct reply reply;
     const struct json *check;
-    bool valid = false;
     int exit_code =
         client_manage(cli, "POST", path_of(cli, cli->args->words[0], "/validate"), STR(""), &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    (void)json_as_bool(json_get(reply.json, "valid"), &valid);
+    bool valid = json_bool_or(reply.json, "valid", false);
     if (cli->format != CLI_TABLE) {
         print_json(cli, reply.body);
         return valid ? CLI_OK : CLI_FAILURE;
@@ -312,8 +310,8 @@ int cli_warehouse_validate(struct cli *cli)
     struct json_iter iter = json_iter(json_get(reply.json, "checks"));
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &check)) {
-        const struct str cells[] = {reply_text(check, "name"), reply_text(check, "status"),
-                                    reply_text(check, "detail")};
+        const struct str cells[] = {json_text(check, "name"), json_text(check, "status"),
+                                    json_text(check, "detail")};
         table_row(&table, cells);
     }
     exit_code = table_print(&table);
@@ -331,13 +329,13 @@ static int dropped_row(void *context, const struct json *dropped)
 {
     struct dropped_list *list = context;
     struct str name =
-        client_name_text(list->client, json_get(dropped, "namespace"), reply_text(dropped, "name"));
+        client_name_text(list->client, json_get(dropped, "namespace"), json_text(dropped, "name"));
     bool is_snapshots = str_is(yes_or_no(dropped, "expired-snapshots"), "yes");
-    const struct str cells[] = {reply_text(dropped, "id"),
-                                is_snapshots ? STR("snapshots") : reply_text(dropped, "type"),
+    const struct str cells[] = {json_text(dropped, "id"),
+                                is_snapshots ? STR("snapshots") : json_text(dropped, "type"),
                                 name,
-                                reply_text(dropped, "deleted-at"),
-                                reply_text(dropped, "expiration-date"),
+                                json_text(dropped, "deleted-at"),
+                                json_text(dropped, "expiration-date"),
                                 yes_or_no(dropped, "purge")};
     table_row(&list->table, cells);
     return CLI_OK;

@@ -71,10 +71,10 @@ int cli_webhook_list(struct cli *cli)
     struct json_iter iter = json_iter(json_get(reply.json, "webhooks"));
     table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &hook)) {
-        struct str error = reply_text(hook, "error");
+        struct str error = json_text(hook, "error");
         const struct str cells[] = {
-            reply_text(hook, "name"), reply_text(hook, "url"), reply_text(hook, "status"),
-            arena_printf(cli->arena, "%" PRIu64, reply_number(hook, "delivered")), error};
+            json_text(hook, "name"), json_text(hook, "url"), json_text(hook, "status"),
+            arena_printf(cli->arena, "%" PRIu64, json_u64_or(hook, "delivered", 0)), error};
         table_row(&table, cells);
         explain(cli, error);
     }

@@ -33,13 +33,6 @@ static struct source_position read_entry(const struct json *json)
     return pulsar__at(numbers[0], numbers[1], 0);
 }
 
-static uint64_t number_of(const struct json *object, const char *name)
-{
-    uint64_t number = 0;
-    (void)json_as_u64(json_get(object, name), &number);
-    return number;
-}
-
 /* The list does not count the entries of the open ledger. False: it is no list of ledgers. */
 static bool read_ledgers(const struct json *list, struct pulsar_view *view)
 {
@@ -64,14 +57,14 @@ status pulsar__look(struct pulsar *pulsar, struct pulsar_partition *partition, s
     const struct json *list = json_get(stats, "ledgers");
     const struct json *cursor =
         json_get_str(json_get(stats, "cursors"), pulsar->options.subscription);
-    uint64_t entries = number_of(stats, "numberOfEntries");
-    struct pulsar_view view = {.ledgers = mem_alloc((json_size(list) + 1) * sizeof(*view.ledgers)),
-                               .last = read_entry(json_get(stats, "lastConfirmedEntry")),
-                               .acked = read_entry(json_get(cursor, "markDeletePosition")),
-                               .has_dropped = number_of(stats, "entriesAddedCounter") > entries,
-                               .is_compacted =
-                                   number_of(json_get(stats, "compactedLedger"), "entries") > 0,
-                               .seen_ms = pulsar__now_ms()};
+    uint64_t entries = json_u64_or(stats, "numberOfEntries", 0);
+    struct pulsar_view view = {
+        .ledgers = mem_alloc((json_size(list) + 1) * sizeof(*view.ledgers)),
+        .last = read_entry(json_get(stats, "lastConfirmedEntry")),
+        .acked = read_entry(json_get(cursor, "markDeletePosition")),
+        .has_dropped = json_u64_or(stats, "entriesAddedCounter", 0) > entries,
+        .is_compacted = json_u64_or(json_get(stats, "compactedLedger"), "entries", 0) > 0,
+        .seen_ms = pulsar__now_ms()};
     if (view.ledgers == NULL)
         return pulsar__no_memory(diag);
     if (stats != NULL && !read_ledgers(list, &view)) {

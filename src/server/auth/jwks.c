@@ -21,20 +21,12 @@ struct jwks {
     struct key keys[JWKS_KEYS_MAX];
 };
 
-/* Empty if the member is absent or no text. */
-static struct str text_of(const struct json *object, const char *name)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, name), &text);
-    return text;
-}
-
 static bool is_for_signatures(const struct json *jwk)
 {
     const struct json *operations = json_get(jwk, "key_ops");
     const struct json *item = NULL;
     struct str text;
-    if (json_get(jwk, "use") != NULL && !str_is(text_of(jwk, "use"), "sig"))
+    if (json_get(jwk, "use") != NULL && !str_is(json_text(jwk, "use"), "sig"))
         return false;
     for (struct json_iter iter = json_iter(operations); json_next(&iter, NULL, &item);) {
         if (json_as_str(item, &text) && str_is(text, "verify"))
@@ -45,8 +37,8 @@ static bool is_for_signatures(const struct json *jwk)
 
 static bool read_type(const struct json *jwk, enum signature_key_type *out)
 {
-    struct str family = text_of(jwk, "kty");
-    struct str curve = text_of(jwk, "crv");
+    struct str family = json_text(jwk, "kty");
+    struct str curve = json_text(jwk, "crv");
     if (str_is(family, "RSA"))
         *out = SIGNATURE_RSA;
     else if (str_is(family, "EC") && str_is(curve, "P-256"))
@@ -68,10 +60,10 @@ static status read_key(const struct json *jwk, struct arena *arena, struct key *
     if (!is_for_signatures(jwk) || !read_type(jwk, &key->type))
         return FAIL(NULL, INVALID, "the key is of no use for tokens");
     bool is_rsa = key->type == SIGNATURE_RSA;
-    TRY(base64_decode(arena, text_of(jwk, is_rsa ? "n" : "x"), NULL, &first));
-    TRY(base64_decode(arena, text_of(jwk, is_rsa ? "e" : "y"), NULL, &second));
-    key->id = arena_copy(arena, text_of(jwk, "kid"));
-    key->algorithm = arena_copy(arena, text_of(jwk, "alg"));
+    TRY(base64_decode(arena, json_text(jwk, is_rsa ? "n" : "x"), NULL, &first));
+    TRY(base64_decode(arena, json_text(jwk, is_rsa ? "e" : "y"), NULL, &second));
+    key->id = arena_copy(arena, json_text(jwk, "kid"));
+    key->algorithm = arena_copy(arena, json_text(jwk, "alg"));
     if (key->id.data == NULL || key->algorithm.data == NULL)
         return FAIL(NULL, NOMEM, "no memory for a key");
     if (is_rsa)

@@ -64,8 +64,7 @@ static status read_object(struct str text, const char *part, struct arena *arena
 
 static status read_header(const struct json *header, struct diag *diag, struct jwt *jwt)
 {
-    struct str name = STR("");
-    (void)json_as_str(json_get(header, "alg"), &name);
+    struct str name = json_text(header, "alg");
     for (size_t i = 0; i < COUNTOF(algorithms); i++) {
         if (str_is(name, algorithms[i].name))
             jwt->algorithm = &algorithms[i];

@@ -36,9 +36,8 @@ static const uint64_t skew_ms = 1000;
 static status list_tables(struct catalog_work *work, struct catalog_context *context)
 {
     struct catalog_ident namespace = {.level_count = 0};
-    struct str after = {"", 0};
     size_t count = 0;
-    (void)json_as_str(json_get(work->input, "after"), &after);
+    struct str after = json_text(work->input, "after");
     TRY(catalog_levels_read(json_get(work->input, "namespace"), "a namespace", work->arena,
                             context->diag, &namespace));
     TRY(catalog_tables_walk(context, work->warehouse, after, TABLES_MAX, &work->tables,
@@ -125,13 +124,12 @@ status catalog_work_check_retention(struct catalog_context *context, const struc
     struct json_limits limits = json_limits_request();
     bool expires = str_is(work->kind, "expire-snapshots");
     const struct json *input = NULL;
-    struct str warehouse = STR("");
     struct catalog_ident ident;
     struct retention retention;
     if ((!expires && !str_is(work->kind, "remove-orphans")) || work->input.size == 0)
         return OK;
     TRY(json_parse(context->arena, work->input, &limits, context->diag, &input));
-    (void)json_as_str(json_get(input, "warehouse"), &warehouse);
+    struct str warehouse = json_text(input, "warehouse");
     if (!is_ok(catalog_ident_read(input, "table", "the task", context->arena, NULL, &ident)) ||
         !is_ok(retention_named(context, warehouse, &ident, &retention))) {
         diag_reset(context->diag); /* a job may be older than its table */

@@ -46,7 +46,7 @@ static status read_task(struct catalog_context *catalog, uint64_t id, struct che
     if (json_get(out->result, "damaged") == NULL)
         return (status){STATUS_NOT_FOUND};
     TRY(catalog_ident_read(input, "table", "a task", catalog->arena, catalog->diag, &out->ident));
-    TRY(catalog_warehouse_get(catalog->view, catalog->arena, delta_text(input, "warehouse"),
+    TRY(catalog_warehouse_get(catalog->view, catalog->arena, json_text(input, "warehouse"),
                               catalog->options, catalog->diag, &out->warehouse));
     out->subject = damage_subject(out->warehouse.name, &out->ident, catalog->arena);
     return OK;
@@ -69,7 +69,7 @@ static void take_verdict(struct scheduler *scheduler, const struct checked *chec
 {
     const struct damage_verdict verdict = {str_hash(checked->subject), checked->task.id,
                                            checked->task.started_ms, checked->task.ended_ms,
-                                           delta_number(checked->result, "damaged", 0) > 0};
+                                           json_i64_or(checked->result, "damaged", 0) > 0};
     struct damage_verdict *place = place_of(&scheduler->damage, verdict.table);
     if (place != NULL && place->table == verdict.table && place->started_ms > verdict.started_ms)
         return; /* D2 */
@@ -89,7 +89,7 @@ static bool has_table(struct catalog_context *catalog, const struct checked *che
                                 &checked->ident, ids, &count)) &&
            count > checked->ident.level_count &&
            is_ok(catalog_delta_get(catalog, checked->warehouse.id, ids[count - 1], &table)) &&
-           str_eq_nocase(table.uuid, delta_text(checked->result, "table-uuid"));
+           str_eq_nocase(table.uuid, json_text(checked->result, "table-uuid"));
 }
 
 static status apply_again(struct command *command, struct command_context *context)
@@ -116,16 +116,16 @@ static void raise_verdict(struct scheduler *scheduler, struct catalog_context *c
         return;
     }
     const struct json *first = json_at(json_get(checked.result, "examples"), 0);
-    struct str file = delta_text(first, "file");
+    struct str file = json_text(first, "file");
     condition_raise(scheduler->log,
                     (struct condition_note){.kind = CONDITION_TABLE_DAMAGED,
                                             .subject = checked.subject,
                                             .lapse_s = RAISED_FOR_S},
                     "missing or damaged files that task %" PRIu64 " has found: %" PRId64
                     "\n%.*s: %.*s (needed by %.*s)",
-                    verdict->task, delta_number(checked.result, "damaged", 0),
+                    verdict->task, json_i64_or(checked.result, "damaged", 0),
                     STR_ARG(str_from_pos(file, (size_t)(str_rfind(file, '/') + 1))),
-                    STR_ARG(delta_text(first, "what")), STR_ARG(delta_text(first, "needed-by")));
+                    STR_ARG(json_text(first, "what")), STR_ARG(json_text(first, "needed-by")));
     if (now_ms < verdict->checked_ms + AGAIN_MS)
         return;
     struct entry entry = {.given = &checked.task};

@@ -243,11 +243,10 @@ static status visit_noted(struct maintenance *maintenance, struct str input, str
 {
     struct json_limits limits = json_limits_request();
     const struct json *json;
-    struct str warehouse = STR("");
     struct catalog_ident ident = {.level_count = 0};
     TRY(json_parse(arena, input, &limits, diag, &json));
     TRY(catalog_ident_read(json, "table", "a note", arena, diag, &ident));
-    (void)json_as_str(json_get(json, "warehouse"), &warehouse);
+    struct str warehouse = json_text(json, "warehouse");
     return visit_table(maintenance, warehouse, &ident, arena, diag);
 }
 

@@ -58,12 +58,10 @@ status webhook_sender__changed(const struct catalog_webhook *hook, const struct 
                                struct webhook_sender_message *out)
 {
     const struct json *first = json_at(events, from);
-    struct str request = {"", 0};
     struct json_writer w;
     struct buf body;
-    uint64_t timestamp_ms = 0;
-    (void)json_as_str(json_get(first, "request-id"), &request);
-    (void)json_as_u64(json_get(first, "timestamp-ms"), &timestamp_ms);
+    struct str request = json_text(first, "request-id");
+    uint64_t timestamp_ms = json_u64_or(first, "timestamp-ms", 0);
     buf_init(&body, arena, MESSAGE_MAX);
     json_writer_init(&w, &body);
     begin(&w, "catalog.changed", timestamp_ms, hook->warehouse_name);

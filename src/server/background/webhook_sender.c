@@ -143,8 +143,7 @@ static status send_message(struct round *round, const struct webhook_sender_mess
 
 static struct str request_of(const struct json *events, size_t at)
 {
-    struct str request = {"", 0};
-    (void)json_as_str(json_get(json_at(events, at), "request-id"), &request);
+    struct str request = json_text(json_at(events, at), "request-id");
     return request;
 }
 
@@ -199,8 +198,7 @@ static status send_some(struct round *round, struct arena *arena, struct diag *d
     TRY(result);
     bool whole = false;
     TRY(send_page(round, page, arena, diag, &whole));
-    bool more = false;
-    (void)json_as_bool(json_get(page, "has-more"), &more);
+    bool more = json_bool_or(page, "has-more", false);
     *out_more = more && whole && may_go_on(round);
     return OK;
 }

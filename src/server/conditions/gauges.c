@@ -222,20 +222,6 @@ static void certificate(const struct look *look)
 
 /* --- the cluster --- */
 
-static struct str text_at(const struct json *object, const char *key)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
-    return text;
-}
-
-static bool flag_at(const struct json *object, const char *key)
-{
-    bool flag = false;
-    (void)json_as_bool(json_get(object, key), &flag);
-    return flag;
-}
-
 static void lost_quorum(const struct look *look, const struct json *members, bool knows_leader)
 {
     const struct json *member;
@@ -244,12 +230,12 @@ static void lost_quorum(const struct look *look, const struct json *members, boo
     unsigned reached = 0;
     buf_init(&names, look->sample->arena, NAMES_BYTES_MAX);
     for (struct json_iter iter = json_iter(members); json_next(&iter, NULL, &member);) {
-        bool votes = flag_at(member, "is-voter");
+        bool votes = json_bool_or(member, "is-voter", false);
         voters += votes ? 1 : 0;
-        reached += votes && flag_at(member, "connected") ? 1 : 0;
-        if (votes && !flag_at(member, "connected"))
+        reached += votes && json_bool_or(member, "connected", false) ? 1 : 0;
+        if (votes && !json_bool_or(member, "connected", false))
             buf_printf(&names, "%s%.*s", names.size > 0 ? ", " : "",
-                       STR_ARG(text_at(member, "name")));
+                       STR_ARG(json_text(member, "name")));
     }
     struct condition_note note = {.kind = CONDITION_QUORUM, .subject = buf_view(&names)};
     if (names.size > 0)
@@ -257,7 +243,7 @@ static void lost_quorum(const struct look *look, const struct json *members, boo
             SAY("no majority of the voters can write; missing: %.*s", STR_ARG(note.subject));
     condition_raise(look->log, note, "%.*s reaches %u of %u voters, and knows %s leader\n%.*s",
                     STR_ARG(look->sample->node), reached, voters, knows_leader ? "a" : "no",
-                    STR_ARG(text_at(look->sample->status, "waits-for")));
+                    STR_ARG(json_text(look->sample->status, "waits-for")));
 }
 
 /* A single node whose disk is full has no majority either, but that has its own name. */
@@ -273,8 +259,8 @@ static void majority(const struct look *look)
     }
     for (struct json_iter iter = json_iter(members); json_next(&iter, NULL, &member);) {
         const struct condition_note note = {.kind = CONDITION_MEMBER_DOWN,
-                                            .subject = text_at(member, "name")};
-        if (!flag_at(member, "connected"))
+                                            .subject = json_text(member, "name")};
+        if (!json_bool_or(member, "connected", false))
             condition_raise(look->log, note, "%.*s has no connection to it",
                             STR_ARG(look->sample->node));
     }

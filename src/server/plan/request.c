@@ -30,8 +30,7 @@ static status add_snapshot(struct plan_scan *scan, int64_t id, size_t *capacity)
 
 static bool is_append(const struct json *snapshot)
 {
-    struct str operation = STR("");
-    (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &operation);
+    struct str operation = json_text(json_get(snapshot, "summary"), "operation");
     return str_is(operation, "append");
 }
 

@@ -186,8 +186,7 @@ static struct str take_file(const struct archive *archive, struct str folder, st
 
 static struct str text_of(const struct json *object, const char *key)
 {
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
+    struct str text = json_text(object, key);
     return str_cut(text, TEXT_BYTES_MAX);
 }
 

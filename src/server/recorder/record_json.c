@@ -28,7 +28,6 @@ bool record_is_event(const struct record *record, const char *name)
 
 struct str member_text(const struct json *object, const char *key)
 {
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
+    struct str text = json_text(object, key);
     return str_cut(text, 1024);
 }

@@ -175,7 +175,6 @@ static status check_create(struct check *check, enum access_kind kind, bool regi
     const struct json *body = check->request->body;
     struct catalog_ident ident = check->request->ident;
     struct access_object object;
-    bool overwrites = false;
     if (!json_as_str(json_get(body, "name"), &ident.name) || ident.name.size == 0)
         return check_path(check, &object); /* the catalog refuses the request */
     TRY(find(check, kind, &ident, &object));
@@ -187,7 +186,7 @@ static status check_create(struct check *check, enum access_kind kind, bool regi
     else
         TRY(access_check_creation(check->access, &object, body));
     TRY(check_taken(check, &object, STATUS_ALREADY_EXISTS));
-    (void)json_as_bool(json_get(body, "overwrite"), &overwrites);
+    bool overwrites = json_bool_or(body, "overwrite", false);
     if (registers && overwrites && object.exists) {
         TRY(access_need(check->access, &object, PRIVILEGE_DROP));
         TRY(note_leaving(check, &object));

@@ -74,8 +74,7 @@ status access_refuse_append(struct access_context *access, struct str why)
 
 static int64_t number_of(const struct json *snapshot, const char *name)
 {
-    int64_t number = 0;
-    (void)json_as_i64(json_get(snapshot, name), &number);
+    int64_t number = json_i64_or(snapshot, name, 0);
     return i64_max(number, 0);
 }
 

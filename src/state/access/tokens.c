@@ -175,9 +175,8 @@ static status create(struct access_context *access, struct str name, const struc
 status access_token_create(struct access_context *access, const struct json *body,
                            const struct access_new_token *token, struct buf *answer)
 {
-    struct str name = {"", 0};
     struct access_object manager;
-    (void)json_as_str(json_get(body, "user"), &name);
+    struct str name = json_text(body, "user");
     TRY(access__manager_of(access, name, &manager));
     access_note(access, &manager);
     TRY(access_need(access, &manager, PRIVILEGE_GRANT));

@@ -129,13 +129,12 @@ static status scope_of(struct access_context *access, const struct json *input,
     struct catalog_context *catalog = &access->catalog;
     struct catalog_ident ident = {.name = {"", 0}};
     struct access_object warehouse;
-    struct str name = STR("");
     bool is_table = json_get(input, "table") != NULL;
     TRY(is_table ? catalog_ident_read(input, "table", "the input of a task", catalog->arena,
                                       catalog->diag, &ident)
                  : catalog_levels_read(json_get(input, "namespace"), "a namespace", catalog->arena,
                                        catalog->diag, &ident));
-    (void)json_as_str(json_get(input, "warehouse"), &name);
+    struct str name = json_text(input, "warehouse");
     TRY(access_warehouse(access, name, &warehouse));
     return access_find(access, &warehouse, is_table ? ACCESS_TABLE : ACCESS_NAMESPACE, &ident, out);
 }

@@ -235,8 +235,7 @@ static bool passes_id(const struct query *query, const struct json *operation)
 
 static bool passes(const struct query *query, const struct json *operation)
 {
-    struct str type = {"", 0};
-    (void)json_as_str(json_get(operation, "operation-type"), &type);
+    struct str type = json_text(operation, "operation-type");
     return passes_type(query, type) && passes_name(query, operation) && passes_id(query, operation);
 }
 

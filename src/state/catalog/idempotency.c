@@ -235,10 +235,9 @@ static status object_replay(struct catalog_context *context,
 {
     uint64_t id = 0;
     bool exists = false;
-    bool with_config = false;
     struct catalog__place place = {.warehouse = *warehouse, .ident = request->ident};
     TRY(rows__u64(context, record, "id", &id));
-    (void)json_as_bool(json_get(record, "with-config"), &with_config);
+    bool with_config = json_bool_or(record, "with-config", false);
     TRY(object_exists(context, warehouse->id, kind, id, &exists));
     if (!exists || request->hides_object)
         return gone_replay(context, record, out);
@@ -328,10 +327,8 @@ static status refusal_replay(struct catalog_context *context, const struct json 
 static bool is_record_of(const struct json *record, const struct catalog_request *request)
 {
     char fingerprint[FINGERPRINT_TEXT];
-    struct str stored = {"", 0};
-    struct str user = {"", 0};
-    (void)json_as_str(json_get(record, "fingerprint"), &stored);
-    (void)json_as_str(json_get(record, "user"), &user);
+    struct str stored = json_text(record, "fingerprint");
+    struct str user = json_text(record, "user");
     /* There is no user while access control is off, and it may be switched between two tries. */
     return str_eq(stored, fingerprint_text(request, fingerprint)) &&
            (user.size == 0 || request->user.size == 0 || str_eq(user, request->user));

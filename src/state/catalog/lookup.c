@@ -76,18 +76,14 @@ status catalog_keeps_ref(struct catalog_context *context, uint32_t warehouse, ui
                                             "max-ref-age-ms"};
     struct key key = key_part(warehouse, KEY_TABLE, table, PART_REF);
     const struct json *row = NULL;
-    struct str old_type = STR("branch");
-    struct str type = {"", 0};
     key_name(&key, name);
     TRY(rows__get(context, &key, &row));
-    (void)json_as_str(json_get(row, "type"), &old_type);
-    (void)json_as_str(json_get(update, "type"), &type);
+    struct str old_type = json_str_or(row, "type", STR("branch"));
+    struct str type = json_text(update, "type");
     bool keeps = str_is(old_type, "branch") && str_eq_nocase(type, old_type);
     for (size_t i = 0; i < COUNTOF(retention); i++) {
-        int64_t old = 0;
-        int64_t wanted = 0;
-        (void)json_as_i64(json_get(row, retention[i]), &old);
-        (void)json_as_i64(json_get(update, retention[i]), &wanted);
+        int64_t old = json_i64_or(row, retention[i], 0);
+        int64_t wanted = json_i64_or(update, retention[i], 0);
         keeps = keeps && old == wanted;
     }
     *out = keeps;

@@ -107,9 +107,8 @@ status catalog__namespace_location(struct catalog_context *context,
     const struct json *row = NULL;
     uint64_t id = 0;
     uint64_t parent = 0;
-    struct str location = {"", 0};
     TRY(names__namespace_row(context, warehouse->id, ident, &row, &id, &parent));
-    (void)json_as_str(json_get(json_get(row, "properties"), "location"), &location);
+    struct str location = json_text(json_get(row, "properties"), "location");
     if (str_ends(location, STR("/")))
         location.size--;
     *out = location;

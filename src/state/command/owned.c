@@ -45,7 +45,6 @@ status command_check_warehouse(struct catalog_context *catalog, const struct job
     struct catalog__place place;
     struct catalog_ident ident;
     const struct json *input = NULL;
-    struct str name = STR("");
     uint64_t table = 0;
     quiet.diag = &ignored;
     const struct jobs_kind *kind = jobs_kind_find(work->kind);
@@ -53,7 +52,7 @@ status command_check_warehouse(struct catalog_context *catalog, const struct job
         !is_ok(json_parse(quiet.arena, work->input, &limits, &ignored, &input)) ||
         property_flag(input, "dry-run", false))
         return OK;
-    (void)json_as_str(json_get(input, "warehouse"), &name);
+    struct str name = json_text(input, "warehouse");
     if (!is_ok(catalog_warehouse_get(quiet.view, quiet.arena, name, quiet.options, &ignored,
                                      &warehouse)))
         return OK;

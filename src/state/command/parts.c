@@ -68,8 +68,7 @@ static status choose_queue(struct jobs_context *jobs, const struct json *input,
                            const struct json *piece, struct jobs_work *part)
 {
     struct str user = part->owner.user;
-    bool is_for_engine = false;
-    (void)json_as_bool(json_get(piece, "engine"), &is_for_engine);
+    bool is_for_engine = json_bool_or(piece, "engine", false);
     if (!is_for_engine)
         return OK;
     if (!json_as_str(json_get(input, "engine-queue"), &part->queue))

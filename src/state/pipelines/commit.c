@@ -159,7 +159,6 @@ static status read_commit(struct commit *commit, const struct catalog_request *r
 {
     const struct catalog_context *catalog = commit->context->catalog;
     struct str warehouse = request->warehouse, name;
-    int64_t oldest_ms = 0;
     commit->json = json_get(request->body, "pipeline");
     TRY(json_need_str(commit->json, "name", "a pipeline's commit", catalog->diag, &name));
     if (warehouse.size == 0)
@@ -171,7 +170,7 @@ static status read_commit(struct commit *commit, const struct catalog_request *r
     TRY(read_count(commit, commit->json, "messages", &commit->counts.messages));
     TRY(read_count(commit, commit->json, "rows", &commit->counts.rows));
     TRY(read_count(commit, commit->json, "rejected", &commit->counts.rejected));
-    (void)json_as_i64(json_get(commit->json, "oldest-ms"), &oldest_ms); /* producers choose it */
+    int64_t oldest_ms = json_i64_or(commit->json, "oldest-ms", 0); /* producers choose it */
     commit->oldest_ms = (uint64_t)i64_max(oldest_ms, 0);
     return read_count(commit, commit->json, "replayed", &commit->replayed);
 }

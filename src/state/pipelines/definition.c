@@ -594,8 +594,7 @@ status pipeline_definition_read(const struct json *object, struct arena *arena, 
 bool pipeline_definition_is_of_0_2(const struct json *object)
 {
     static const char *const none[] = {NULL};
-    struct str mechanism = STR("PLAIN");
-    (void)json_as_str(json_get(object, "sasl-mechanism"), &mechanism);
+    struct str mechanism = json_str_or(object, "sasl-mechanism", STR("PLAIN"));
     return place_of(mechanisms, mechanism) < PIPELINE_OAUTHBEARER &&
            is_ok(check_members(object, members, none, NULL)) &&
            is_ok(check_members(json_get(object, "secrets"), secrets, none, NULL));

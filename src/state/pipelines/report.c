@@ -188,8 +188,7 @@ static status take_partitions(struct report *report)
 static status take_gone_topic(struct report *report, const struct json *item,
                               struct streams_partition *partitions, size_t count, struct buf *lost)
 {
-    struct str topic = STR("");
-    (void)json_as_str(json_get(item, "topic"), &topic);
+    struct str topic = json_text(item, "topic");
     for (size_t i = 0; i < count; i++) {
         struct streams_partition *partition = &partitions[i];
         if (partition->is_dormant || partition->slot != report->slot ||

@@ -31,13 +31,12 @@ static struct usage_resource resource_of(struct catalog_context *context,
     const struct json *input = NULL;
     struct catalog_warehouse warehouse;
     struct catalog_ident ident;
-    struct str name = STR("");
     uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
     size_t count = 0;
     if (!access_work_is_builtin(task->work.kind) || task->work.input.size == 0 ||
         !is_ok(json_parse(context->arena, task->work.input, &limits, NULL, &input)))
         return (struct usage_resource){0, USAGE_OTHER_WORK};
-    (void)json_as_str(json_get(input, "warehouse"), &name);
+    struct str name = json_text(input, "warehouse");
     if (!is_ok(catalog_warehouse_get(context->view, context->arena, name, context->options, NULL,
                                      &warehouse)))
         return (struct usage_resource){0, USAGE_OTHER_WORK};

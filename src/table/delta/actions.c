@@ -15,19 +15,6 @@ const char *delta_kind_name(enum delta_kind kind)
     return names[kind];
 }
 
-struct str delta_text(const struct json *object, const char *key)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
-    return text;
-}
-
-int64_t delta_number(const struct json *object, const char *key, int64_t missing)
-{
-    (void)json_as_i64(json_get(object, key), &missing);
-    return missing;
-}
-
 status delta_parse(struct str text, struct arena *arena, struct diag *diag, const struct json **out)
 {
     struct json_limits limits = json_limits_document();
@@ -64,7 +51,7 @@ static status read_sidecar(struct reader *reader, const struct json *body, struc
 {
     struct delta_reading files = *reader->reading;
     struct str table = files.store->location;
-    struct str key = delta_key_of_path(table, delta_text(body, "path"), &reader->arena);
+    struct str key = delta_key_of_path(table, json_text(body, "path"), &reader->arena);
     files.kinds &= 1U << DELTA_ADD | 1U << DELTA_REMOVE;
     if (key.data == NULL)
         return delta_exhausted(diag);
@@ -86,7 +73,7 @@ static status take_action(struct reader *reader, enum delta_kind kind, const str
     if ((reading->kinds >> kind & 1) == 0)
         return OK;
     if (kind == DELTA_ADD || kind == DELTA_REMOVE) {
-        struct str path = delta_text(body, "path");
+        struct str path = json_text(body, "path");
         action.key = delta_key_of_path(reading->store->location, path, &reader->arena);
         action.vector = json_get(body, "deletionVector");
         if (action.key.data == NULL)

@@ -55,9 +55,6 @@ status delta_read_lines(const struct delta_reading *reading, struct str text, st
 status delta_read_checkpoint(const struct delta_reading *reading, struct str location,
                              struct diag *diag);
 
-/* For the members of actions. A missing text is empty. */
-struct str delta_text(const struct json *object, const char *key);
-int64_t delta_number(const struct json *object, const char *key, int64_t missing);
 status delta_parse(struct str text, struct arena *arena, struct diag *diag,
                    const struct json **out);
 /* Parses what the buffer holds, in the buffer's arena. */

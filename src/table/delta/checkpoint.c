@@ -50,14 +50,14 @@ struct checkpoint {
 bool delta_remove_is_young(const struct delta_store *store, const struct delta_state *state,
                            const struct json *removal)
 {
-    return delta_number(removal, "deletionTimestamp", 0) >
+    return json_i64_or(removal, "deletionTimestamp", 0) >
            store->now_ms - delta_file_retention_ms(delta_configuration(state));
 }
 
 /* Some checkpoints have statistics only as columns. Of these, the number of rows is needed. */
 static bool write_parsed_stats(const struct json *add, struct buf *out)
 {
-    int64_t rows = delta_number(json_get(add, "stats_parsed"), "numRecords", -1);
+    int64_t rows = json_i64_or(json_get(add, "stats_parsed"), "numRecords", -1);
     if (rows >= 0)
         buf_printf(out, "\"{\\\"numRecords\\\":%" PRId64 ",\\\"tightBounds\\\":false}\"", rows);
     return rows >= 0;
@@ -94,9 +94,8 @@ static status add_action(void *context, const struct delta_action *action, struc
     struct checkpoint *checkpoint = context;
     struct delta_store *store = checkpoint->store;
     struct rows_input input = {.row = NULL};
-    bool is_removed = false;
     struct buf text;
-    (void)json_as_bool(json_get(action->body, "removed"), &is_removed);
+    bool is_removed = json_bool_or(action->body, "removed", false);
     if (action->kind == DELTA_REMOVE
             ? !delta_remove_is_young(store, checkpoint->state, action->body)
             : action->kind == DELTA_DOMAIN && is_removed)

@@ -56,7 +56,7 @@ static status learn_mapping(struct binder *binder, int32_t parent, const struct 
 {
     const struct json *entry, *name;
     for (struct json_iter entries = json_iter(list); json_next(&entries, NULL, &entry);) {
-        int64_t id = delta_number(entry, "field-id", 0);
+        int64_t id = json_i64_or(entry, "field-id", 0);
         struct str text;
         if (id <= 0 || id > ID_MAX)
             continue;
@@ -154,7 +154,7 @@ int32_t delta_mapped_id(const struct json *names, struct str name)
         for (struct json_iter iter = json_iter(json_get(entry, "names"));
              json_next(&iter, NULL, &one);)
             if (json_as_str(one, &text) && str_eq(text, name))
-                return (int32_t)delta_number(entry, "field-id", 0);
+                return (int32_t)json_i64_or(entry, "field-id", 0);
     return 0;
 }
 
@@ -172,7 +172,7 @@ static void write_former(const struct delta_column *parent, struct buf *out)
     const struct json *entry;
     size_t at = 0;
     for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry); at++) {
-        int64_t id = delta_number(entry, "field-id", 0);
+        int64_t id = json_i64_or(entry, "field-id", 0);
         struct str name = STR("");
         if (id <= 0 || id > ID_MAX || delta_child_with_id(parent, (int32_t)id, at) != NULL)
             continue;
@@ -229,8 +229,8 @@ void delta_write_mapping(const struct delta_columns *columns, const struct json 
 {
     /* PyIceberg fails on a column of a file that has no id. */
     const struct str of_delta[HIDDEN_COUNT] = {STR("_change_type"),
-                                               delta_text(configuration, DELTA_ROW_ID_COLUMN),
-                                               delta_text(configuration, DELTA_ROW_VERSION_COLUMN)};
+                                               json_text(configuration, DELTA_ROW_ID_COLUMN),
+                                               json_text(configuration, DELTA_ROW_VERSION_COLUMN)};
     const struct str of_hudi[HIDDEN_COUNT] = {
         STR("_hoodie_commit_time"),    STR("_hoodie_commit_seqno"), STR("_hoodie_record_key"),
         STR("_hoodie_partition_path"), STR("_hoodie_file_name"),    STR("_hoodie_operation")};
@@ -270,7 +270,7 @@ static void write_type(const struct delta_column *column, struct buf *out)
     } else if (column->type.kind == SCHEMA_STRUCT) {
         buf_str(out, STR("{\"type\":\"struct\",\"fields\":["));
         for (size_t i = 0; i < column->child_count; i++) {
-            struct str comment = delta_text(inner[i].metadata, "comment");
+            struct str comment = json_text(inner[i].metadata, "comment");
             buf_printf(out, "%s{\"id\":%d,\"name\":", i > 0 ? "," : "", inner[i].id);
             json_write_string(out, inner[i].name);
             buf_printf(out, ",\"required\":%s,\"type\":", required(&inner[i]));

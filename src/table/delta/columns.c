@@ -113,7 +113,7 @@ static status parse_field(struct parser *parser, const struct json *field, unsig
                           struct delta_column *column)
 {
     const struct json *above = parser->nested_ids;
-    *column = (struct delta_column){.name = delta_text(field, "name"),
+    *column = (struct delta_column){.name = json_text(field, "name"),
                                     .is_nullable = true,
                                     .metadata = json_get(field, "metadata")};
     column->physical = column->name;
@@ -121,7 +121,7 @@ static status parse_field(struct parser *parser, const struct json *field, unsig
     if (column->name.size == 0)
         return FAIL(parser->diag, ILLEGAL_ARGUMENT, "a Delta column has no name");
     if (parser->columns->is_mapped) {
-        column->physical = delta_text(column->metadata, "delta.columnMapping.physicalName");
+        column->physical = json_text(column->metadata, "delta.columnMapping.physicalName");
         (void)json_as_i32(json_get(column->metadata, "delta.columnMapping.id"), &column->delta_id);
         if (column->physical.size == 0 || column->delta_id <= 0)
             return refuse(parser, column, "lacks its physical name or a positive id");
@@ -151,7 +151,7 @@ static status parse_type(struct parser *parser, const struct json *type, struct 
                          unsigned depth, struct delta_column *column)
 {
     const struct json *fields = json_get(type, "fields"), *field;
-    struct str kind = delta_text(type, "type"), text;
+    struct str kind = json_text(type, "type"), text;
     if (++parser->count > DELTA_COLUMNS_MAX || depth++ > DELTA_DEPTH_MAX)
         return refuse(parser, column, "is beyond 100,000 columns, or nested deeper than 30");
     if (json_as_str(type, &text))
@@ -219,17 +219,17 @@ status delta_columns_parse(const struct json *metadata, struct arena *arena, str
                            struct delta_columns *out)
 {
     const struct json *configuration = json_get(metadata, "configuration"), *schema, *value;
-    struct str mode = delta_text(configuration, "delta.columnMapping.mode"), key;
-    struct str provider = delta_text(json_get(metadata, "format"), "provider");
+    struct str mode = json_text(configuration, "delta.columnMapping.mode"), key;
+    struct str provider = json_text(json_get(metadata, "format"), "provider");
     struct parser parser = {out, arena, diag};
     *out = (struct delta_columns){.root.name = STR("(all)"), .rule = STR("")};
     out->is_mapped_by_id = str_eq_nocase(mode, STR("id"));
     out->is_mapped = out->is_mapped_by_id || str_eq_nocase(mode, STR("name"));
     out->allows_missing_ids =
-        str_eq_nocase(delta_text(configuration, DELTA_MISSING_IDS), STR("true"));
+        str_eq_nocase(json_text(configuration, DELTA_MISSING_IDS), STR("true"));
     if (provider.size > 0 && !str_eq_nocase(provider, STR("parquet")))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the files of the Delta table are not Parquet");
-    TRY(delta_blame(delta_parse(delta_text(metadata, "schemaString"), arena, diag, &schema),
+    TRY(delta_blame(delta_parse(json_text(metadata, "schemaString"), arena, diag, &schema),
                     STR("the schemaString"), diag));
     TRY(parse_type(&parser, schema, STR(""), 0, &out->root));
     if (out->root.type.kind != SCHEMA_STRUCT)

@@ -177,7 +177,7 @@ status delta_log_hint(struct delta_store *store, struct arena *arena, struct dia
         return delta_exhausted(diag);
     if (is_ok(store->reader.read(&store->reader, hint, HINT_BYTES_MAX, arena, NULL, &hint)) &&
         is_ok(delta_parse(hint, arena, NULL, &json)))
-        *out = delta_number(json, "version", -1);
+        *out = json_i64_or(json, "version", -1);
     return OK;
 }
 
@@ -223,19 +223,19 @@ struct replay {
 
 static struct hash128 id_of(const struct replay *replay, const struct delta_action *action)
 {
-    struct str name = replay->reading->is_literal ? delta_text(action->body, "path") : action->key;
+    struct str name = replay->reading->is_literal ? json_text(action->body, "path") : action->key;
     const struct json *vector = action->vector;
     uint64_t seed = (uint64_t)action->kind + 1;
     switch ((int)action->kind) {
-    case DELTA_TXN: return hash128(delta_text(action->body, "appId"), seed);
-    case DELTA_DOMAIN: return hash128(delta_text(action->body, "domain"), seed);
+    case DELTA_TXN: return hash128(json_text(action->body, "appId"), seed);
+    case DELTA_DOMAIN: return hash128(json_text(action->body, "domain"), seed);
     case DELTA_ADD:
     case DELTA_REMOVE:
         if (vector == NULL)
             return delta_key_id(name);
-        seed = str_hash(delta_text(vector, "storageType")) +
-               (uint64_t)delta_number(vector, "offset", -1);
-        return hash128(name, hash128(delta_text(vector, "pathOrInlineDv"), seed).low);
+        seed = str_hash(json_text(vector, "storageType")) +
+               (uint64_t)json_i64_or(vector, "offset", -1);
+        return hash128(name, hash128(json_text(vector, "pathOrInlineDv"), seed).low);
     default: return hash128(STR(""), seed);
     }
 }

@@ -22,7 +22,7 @@ enum delta_mode delta_mode_of(const struct json *properties)
 {
     enum delta_mode mode = DELTA_OFF;
     if (property_flag(properties, DELTA_ENABLED, false))
-        (void)delta_mode_parse(delta_text(properties, DELTA_WRITERS), &mode);
+        (void)delta_mode_parse(json_text(properties, DELTA_WRITERS), &mode);
     return mode;
 }
 
@@ -60,7 +60,7 @@ bool delta_interval_parse(struct str text, int64_t *out_ms)
 
 static int64_t retention_of(const struct json *settings, const char *name, int64_t days)
 {
-    struct str text = delta_text(settings, name);
+    struct str text = json_text(settings, name);
     int64_t ms = days * DAY_MS;
     return text.size == 0 || delta_interval_parse(text, &ms) ? ms : FOR_EVER_MS;
 }
@@ -72,7 +72,7 @@ int64_t delta_file_retention_ms(const struct json *settings)
 
 int64_t delta_log_retention_ms(const struct json *settings)
 {
-    struct str cleans = delta_text(settings, "delta.enableExpiredLogCleanup");
+    struct str cleans = json_text(settings, "delta.enableExpiredLogCleanup");
     return cleans.size > 0 && !property_is_true(cleans)
                ? FOR_EVER_MS
                : retention_of(settings, "delta.logRetentionDuration", 30);
@@ -81,7 +81,7 @@ int64_t delta_log_retention_ms(const struct json *settings)
 int64_t delta_checkpoint_interval(const struct json *settings)
 {
     int64_t versions = 0;
-    return str_to_i64(delta_text(settings, "delta.checkpointInterval"), &versions) && versions > 0
+    return str_to_i64(json_text(settings, "delta.checkpointInterval"), &versions) && versions > 0
                ? versions
                : CHECKPOINT_INTERVAL;
 }

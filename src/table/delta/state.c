@@ -55,10 +55,10 @@ status delta_state_take(struct delta_state *state, const struct delta_action *ac
     if (action->kind == DELTA_METADATA)
         return delta_copy(action->body, arena, diag, &state->metadata);
     if (action->kind != DELTA_DOMAIN ||
-        !str_is(delta_text(action->body, "domain"), DELTA_ROW_DOMAIN))
+        !str_is(json_text(action->body, "domain"), DELTA_ROW_DOMAIN))
         return OK;
-    TRY(delta_parse(delta_text(action->body, "configuration"), action->arena, diag, &ids));
-    int64_t highest = i64_min(delta_number(ids, "rowIdHighWaterMark", -1), INT64_MAX - 1);
+    TRY(delta_parse(json_text(action->body, "configuration"), action->arena, diag, &ids));
+    int64_t highest = i64_min(json_i64_or(ids, "rowIdHighWaterMark", -1), INT64_MAX - 1);
     state->next_row_id = i64_max(state->next_row_id, highest + 1);
     return OK;
 }
@@ -133,20 +133,20 @@ static uint64_t features_in(const struct json *list, struct str *out_unknown)
 
 uint64_t delta_features_of(const struct json *protocol)
 {
-    int64_t writer = delta_number(protocol, "minWriterVersion", 1);
+    int64_t writer = json_i64_or(protocol, "minWriterVersion", 1);
     struct str unknown;
     uint64_t found = features_in(json_get(protocol, "readerFeatures"), &unknown) |
                      features_in(json_get(protocol, "writerFeatures"), &unknown);
     for (size_t i = 0; i < COUNTOF(features) && writer < WRITER_WITH_FEATURES; i++)
         if (features[i].writer_version <= writer && !features[i].is_for_readers)
             found |= UINT64_C(1) << i;
-    return found | (delta_number(protocol, "minReaderVersion", 1) == 2 ? DELTA_HAS(MAPPING) : 0);
+    return found | (json_i64_or(protocol, "minReaderVersion", 1) == 2 ? DELTA_HAS(MAPPING) : 0);
 }
 
 status delta_protocol_check(const struct json *protocol, bool writes, struct diag *diag)
 {
-    int64_t reader = delta_number(protocol, "minReaderVersion", 0);
-    int64_t writer = delta_number(protocol, "minWriterVersion", 0);
+    int64_t reader = json_i64_or(protocol, "minReaderVersion", 0);
+    int64_t writer = json_i64_or(protocol, "minWriterVersion", 0);
     struct str unknown = {NULL, 0};
     if (reader < 1 || reader > READER_WITH_FEATURES ||
         (writes && (writer < 1 || writer > WRITER_WITH_FEATURES)))

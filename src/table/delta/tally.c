@@ -47,7 +47,7 @@ status delta_tally_snapshot(struct delta_store *store, const struct json *snapsh
     size_t count = 0;
     *out = (struct delta_tally){.files = 0};
     TRY(delta_blame(snapshot_read_lines(&store->reader, snapshot, arena, diag, &all.lines, &count),
-                    delta_text(snapshot, "manifest-list"), diag));
+                    json_text(snapshot, "manifest-list"), diag));
     if ((all.tallies = ARENA_ARRAY(arena, struct delta_tally, count + 1)) == NULL)
         return delta_exhausted(diag);
     TRY(store->each(store, count, take_manifest, &all, diag));
@@ -68,7 +68,7 @@ static status take_add(void *context, const struct delta_action *add, struct dia
 {
     const struct adds *adds = context;
     count_file(adds->tally, add->key);
-    i64_count(&adds->tally->deleted_rows, delta_number(add->vector, "cardinality", 0));
+    i64_count(&adds->tally->deleted_rows, json_i64_or(add->vector, "cardinality", 0));
     return adds->check == NULL ? OK : adds->check(add, diag);
 }
 
@@ -80,7 +80,7 @@ static status name_surplus(void *context, const struct delta_action *add, struct
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "the two formats have different data files: only the Delta log has %.*s. "
                 "docs/damage.md lists the causes and their repairs",
-                STR_ARG(str_cut(delta_text(add->body, "path"), 300)));
+                STR_ARG(str_cut(json_text(add->body, "path"), 300)));
 }
 
 status delta_tally_check(struct delta_store *store, const struct delta_segment *segment,

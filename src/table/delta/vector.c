@@ -56,8 +56,7 @@ static struct str key_of(struct str folder, struct uuid uuid, struct arena *aren
 status delta_vector_file(struct str table, const struct json *vector, struct arena *arena,
                          struct diag *diag, struct str *out)
 {
-    struct str type = delta_text(vector, "storageType"),
-               text = delta_text(vector, "pathOrInlineDv");
+    struct str type = json_text(vector, "storageType"), text = json_text(vector, "pathOrInlineDv");
     struct uuid uuid;
     if (str_is(type, "i"))
         *out = STR("");
@@ -104,17 +103,17 @@ static status read_stored(struct delta_store *store, struct str key, int64_t off
 status delta_vector_read(struct delta_store *store, const struct json *vector, struct diag *diag,
                          struct positions *out)
 {
-    int64_t size = delta_number(vector, "sizeInBytes", -1);
+    int64_t size = json_i64_or(vector, "sizeInBytes", -1);
     struct str key;
     TRY(delta_vector_file(store->location, vector, out->arena, diag, &key));
     if (size < MAGIC_BYTES || size > DELTA_VECTOR_BYTES_MAX)
         return refuse(diag, "its sizeInBytes is missing, or above 256 MiB");
     status read =
         key.size == 0
-            ? read_inline(delta_text(vector, "pathOrInlineDv"), (size_t)size, diag, out)
-            : read_stored(store, key, delta_number(vector, "offset", 1), (size_t)size, diag, out);
+            ? read_inline(json_text(vector, "pathOrInlineDv"), (size_t)size, diag, out)
+            : read_stored(store, key, json_i64_or(vector, "offset", 1), (size_t)size, diag, out);
     TRY(delta_blame(read, key.size == 0 ? STR("an inline deletion vector") : key, diag));
-    if ((int64_t)positions_count(out) != delta_number(vector, "cardinality", -1))
+    if ((int64_t)positions_count(out) != json_i64_or(vector, "cardinality", -1))
         return refuse(diag, "it has another number of rows than its cardinality");
     return OK;
 }

@@ -112,7 +112,7 @@ status delta_check_not_behind(const struct delta_state *known, const struct delt
                               struct diag *diag)
 {
     if (now->version >= known->version || /* a table that was made anew has another id */
-        !str_eq(delta_text(now->metadata, "id"), delta_text(known->metadata, "id")))
+        !str_eq(json_text(now->metadata, "id"), json_text(known->metadata, "id")))
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "the Delta log has gone back from version %" PRId64 " to %" PRId64

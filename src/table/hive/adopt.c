@@ -131,8 +131,8 @@ static status define(struct delta_draft *draft, struct hive_value table)
     bool is_current =
         b == NULL || json_size(json_get(a, "fields")) == json_size(json_get(b, "fields"));
     for (size_t i = 0; is_current && i < json_size(json_get(b, "fields")); i++)
-        is_current = str_eq_nocase(delta_text(json_at(json_get(a, "fields"), i), "name"),
-                                   delta_text(json_at(json_get(b, "fields"), i), "name"));
+        is_current = str_eq_nocase(json_text(json_at(json_get(a, "fields"), i), "name"),
+                                   json_text(json_at(json_get(b, "fields"), i), "name"));
     buf_byte(&keys, '[');
     for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_KEYS, HIVE_LIST));
          hive_next(&iter, &key);) {

@@ -227,7 +227,7 @@ static struct delta_change *find_change(struct delta_changes *changes, struct st
 static status make_snapshot(struct commit *commit, const struct json *json)
 {
     struct delta_snapshot *snapshot = &commit->snapshot;
-    struct str operation = delta_text(json, "operationType");
+    struct str operation = json_text(json, "operationType");
 
     TRY(delta_carry_old_files(snapshot, &commit->changes));
     if (commit->is_overtaken)

@@ -50,7 +50,7 @@ status hudi_refuse_log(struct str key, struct diag *diag)
 
 static status visit_write(const struct json *write, struct hudi_visitor *visitor)
 {
-    struct str path = delta_text(write, "path"), before = delta_text(write, "prevCommit");
+    struct str path = json_text(write, "path"), before = json_text(write, "prevCommit");
     struct hudi_file file;
 
     if (path.size == 0 || str_ends(path, STR(".cdc")))
@@ -60,7 +60,7 @@ static status visit_write(const struct json *write, struct hudi_visitor *visitor
                     "a commit has the file %.*s, whose name is not one of Hudi's",
                     STR_ARG(str_cut(path, 300)));
     return visitor->written(visitor, &file,
-                            (uint64_t)i64_max(delta_number(write, "fileSizeInBytes", 0), 0),
+                            (uint64_t)i64_max(json_i64_or(write, "fileSizeInBytes", 0), 0),
                             before.size > 0 && !str_is(before, "null"));
 }
 
@@ -86,10 +86,10 @@ status hudi_commit_schema(const struct json *commit, struct diag *diag, struct s
 {
     const struct json *extra = json_get(commit, "extraMetadata");
 
-    *out = delta_text(extra, "schema");
+    *out = json_text(extra, "schema");
     if (str_is(*out, "\"null\""))
         out->size = 0;
-    if (delta_text(extra, "latest_schema").size == 0)
+    if (json_text(extra, "latest_schema").size == 0)
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "it was written with hoodie.schema.on.read.enable, so its files may have columns "

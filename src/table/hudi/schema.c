@@ -53,7 +53,7 @@ static struct str full_name(struct converter *self, struct str name, struct str 
 /* Remembers a type that has a name. *space becomes that of the names inside. */
 static status define(struct converter *self, const struct json *type, struct str *space)
 {
-    struct str name = delta_text(type, "name");
+    struct str name = json_text(type, "name");
 
     if (name.size == 0)
         return OK;
@@ -113,14 +113,14 @@ static status convert_record(struct converter *self, const struct json *type, st
     buf_str(&self->out, STR("{\"type\":\"struct\",\"fields\":["));
     for (struct json_iter iter = json_iter(json_get(type, "fields"));
          json_next(&iter, NULL, &field);) {
-        self->column = delta_text(field, "name");
+        self->column = json_text(field, "name");
         if (depth == 1 && str_starts(self->column, STR("_hoodie_")) &&
             !str_is(self->column, "_hoodie_is_deleted"))
             continue;
         buf_printf(&self->out, "%s{\"nullable\":true,\"name\":", comma);
         json_write_string(&self->out, self->column);
         buf_str(&self->out, STR(",\"metadata\":{\"comment\":"));
-        json_write_string(&self->out, delta_text(field, "doc"));
+        json_write_string(&self->out, json_text(field, "doc"));
         buf_str(&self->out, STR("},\"type\":"));
         TRY(convert(self, json_get(field, "type"), space, depth));
         buf_byte(&self->out, '}');
@@ -133,7 +133,7 @@ static status convert_record(struct converter *self, const struct json *type, st
 static status convert(struct converter *self, const struct json *type, struct str space,
                       unsigned depth)
 {
-    struct str kind = delta_text(type, "type"), logical = delta_text(type, "logicalType");
+    struct str kind = json_text(type, "type"), logical = json_text(type, "logicalType");
 
     if (++depth > 3 * DELTA_DEPTH_MAX || ++self->count > 3 * DELTA_COLUMNS_MAX)
         return refuse(self, STR("a type that is nested too deeply, or contains itself"));
@@ -144,8 +144,8 @@ static status convert(struct converter *self, const struct json *type, struct st
     TRY(define(self, type, &space));
     if (str_is(logical, "decimal")) {
         buf_printf(&self->out, "\"decimal(%lld,%lld)\"",
-                   (long long)delta_number(type, "precision", 0),
-                   (long long)delta_number(type, "scale", 0));
+                   (long long)json_i64_or(type, "precision", 0),
+                   (long long)json_i64_or(type, "scale", 0));
         return OK;
     }
     if (logical.size > 0)

@@ -316,9 +316,8 @@ static void put_data_since(const struct snapshot_writer *writer, struct json_wri
     const struct json *parent = writer->base.parent;
     const struct json *summary = json_get(parent, "summary");
     struct str since = STR("");
-    struct str operation = STR("");
     int64_t at_ms = 0;
-    (void)json_as_str(json_get(summary, "operation"), &operation);
+    struct str operation = json_text(summary, "operation");
     if (json_as_str(json_get(summary, SNAPSHOT_DATA_SINCE), &since)) {
         jw_put_str(json, SNAPSHOT_DATA_SINCE, since);
     } else if (!str_is(operation, "replace") &&

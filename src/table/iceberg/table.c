@@ -14,23 +14,10 @@ static status exhausted(struct diag *diag)
     return FAIL(diag, NOMEM, "no memory to read a table's metadata");
 }
 
-static int64_t number_or(const struct json *object, const char *key, int64_t missing)
-{
-    (void)json_as_i64(json_get(object, key), &missing);
-    return missing;
-}
-
 static int32_t id_or(const struct json *object, const char *key, int32_t missing)
 {
     (void)json_as_i32(json_get(object, key), &missing);
     return missing;
-}
-
-static struct str text_of(const struct json *object, const char *key)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, key), &text);
-    return text;
 }
 
 static const struct json *find_by_id(const struct json *list, const char *key, int32_t id)
@@ -106,18 +93,18 @@ static status read_snapshots(struct table *table, const struct json *metadata, s
         struct table_snapshot *snapshot = &all[table->snapshot_count++];
         const struct json *summary = json_get(json, "summary");
         *snapshot =
-            (struct table_snapshot){.parent_id = number_or(json, "parent-snapshot-id", -1),
-                                    .sequence_number = number_or(json, "sequence-number", 0),
-                                    .timestamp_ms = number_or(json, "timestamp-ms", 0),
+            (struct table_snapshot){.parent_id = json_i64_or(json, "parent-snapshot-id", -1),
+                                    .sequence_number = json_i64_or(json, "sequence-number", 0),
+                                    .timestamp_ms = json_i64_or(json, "timestamp-ms", 0),
                                     .schema_id = id_or(json, "schema-id", -1),
-                                    .operation = text_of(summary, "operation"),
+                                    .operation = json_text(summary, "operation"),
                                     .summary = summary,
                                     .json = json};
         TRY(json_need_i64(json, "snapshot-id", "a snapshot", diag, &snapshot->id));
     }
     qsort(all, table->snapshot_count, sizeof *all, by_id);
     table->snapshots = all;
-    table->current = table_find_snapshot(table, number_or(metadata, "current-snapshot-id", -1));
+    table->current = table_find_snapshot(table, json_i64_or(metadata, "current-snapshot-id", -1));
     return OK;
 }
 
@@ -129,13 +116,13 @@ status table_parse(const struct json *metadata, struct arena *arena, struct diag
         return exhausted(diag);
     *table = (struct table){
         .format_version = id_or(metadata, "format-version", 0),
-        .uuid = text_of(metadata, "table-uuid"),
-        .location = text_of(metadata, "location"),
+        .uuid = json_text(metadata, "table-uuid"),
+        .location = json_text(metadata, "location"),
         .properties = json_get(metadata, "properties"),
         .is_encrypted = json_size(json_get(metadata, "encryption-keys")) > 0,
-        .last_sequence_number = number_or(metadata, "last-sequence-number", 0),
-        .last_updated_ms = number_or(metadata, "last-updated-ms", 0),
-        .next_row_id = number_or(metadata, "next-row-id", -1),
+        .last_sequence_number = json_i64_or(metadata, "last-sequence-number", 0),
+        .last_updated_ms = json_i64_or(metadata, "last-updated-ms", 0),
+        .next_row_id = json_i64_or(metadata, "next-row-id", -1),
         .last_column_id = id_or(metadata, "last-column-id", 0),
         .last_partition_id = id_or(metadata, "last-partition-id", PARTITION_LAST_ID_UNPARTITIONED),
         .sort_order_id = id_or(metadata, "default-sort-order-id", 0),

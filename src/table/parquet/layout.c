@@ -26,8 +26,7 @@ struct parquet_layout parquet_layout_of(const struct json *properties)
         .page_rows = number_or(properties, "write.parquet.page-row-limit", UINT64_MAX),
         .dictionary_bytes = number_or(properties, "write.parquet.dict-size-bytes", 0)};
     (void)json_as_str(json_get(properties, "write.parquet.compression-codec"), &layout.codec);
-    struct str name = STR("");
-    (void)json_as_str(json_get(properties, "write.layout"), &name);
+    struct str name = json_text(properties, "write.layout");
     layout.is_for_gpu = str_eq_nocase(name, STR("gpu"));
     if (layout.is_for_gpu)
         layout.row_group_bytes = UINT64_MAX;

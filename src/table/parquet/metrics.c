@@ -110,9 +110,8 @@ static void give_sorted(struct planner *planner, const struct json *sort_order, 
     const struct json *field;
     struct json_iter fields = json_iter(json_get(sort_order, "fields"));
     while (json_next(&fields, NULL, &field)) {
-        int64_t id = 0;
         struct str transform = {NULL, 0};
-        (void)json_as_i64(json_get(field, "source-id"), &id);
+        int64_t id = json_i64_or(field, "source-id", 0);
         (void)json_as_str(json_get(field, "transform"), &transform);
         struct metrics_column *column = find(planner->columns, planner->count, id);
         if (column != NULL && !str_starts(transform, STR("bucket")) && !str_is(transform, "void"))

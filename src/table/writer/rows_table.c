@@ -508,9 +508,8 @@ static void write_properties(struct planner *p)
 
 static status plan(struct planner *p)
 {
-    struct str version = STR("");
     int64_t number;
-    (void)json_as_str(json_get(p->table->properties, "format-version"), &version);
+    struct str version = json_text(p->table->properties, "format-version");
     if (str_to_i64(version, &number) && number >= 3)
         p->schema.format_version = 3;
     TRY(find_fields(p));

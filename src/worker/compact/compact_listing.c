@@ -11,10 +11,9 @@ enum { MEMORY_SHARE = 16 /* of the task's memory, for the text of the groups */ 
 void compact_list_table(struct compact_job *job)
 {
     const struct json *snapshot = table_current_json(job->table.metadata);
-    struct str bytes = STR("");
     job->listing->snapshot_id = -1;
     (void)json_as_i64(json_get(snapshot, "snapshot-id"), &job->listing->snapshot_id);
-    (void)json_as_str(json_get(json_get(snapshot, "summary"), "total-files-size"), &bytes);
+    struct str bytes = json_text(json_get(snapshot, "summary"), "total-files-size");
     (void)str_to_u64(bytes, &job->listing->table_bytes);
 }
 

@@ -88,7 +88,6 @@ static status sweep(struct worker_task *task, const struct compact_listing *list
     struct diag why = {.count = 0};
     struct compact_job job;
     struct json_writer w;
-    uint64_t removed = 0;
     if (text.size == 0 || !is_ok(json_parse(task->arena, text, &limits, NULL, &result)) ||
         !property_flag(result, "sweep", false))
         return OK;
@@ -99,7 +98,7 @@ static status sweep(struct worker_task *task, const struct compact_listing *list
     if (!is_ok(swept)) /* the program's work is done, and a later compaction finds them again */
         worker_task_log(task, LOG_WARN, "could not remove idle delete files: %s",
                         diag_message(&why, swept.code));
-    (void)json_as_u64(json_get(result, "removed-delete-files"), &removed);
+    uint64_t removed = json_u64_or(result, "removed-delete-files", 0);
     buf_clear(&task->result);
     json_writer_init(&w, &task->result);
     jw_object(&w);

@@ -59,8 +59,7 @@ void compact_report_read(const struct json *json, struct compact_report *out)
 {
     *out = (struct compact_report){.parts = 0};
     for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        uint64_t value = 0;
-        (void)json_as_u64(json_get(json, numbers[i].name), &value);
+        uint64_t value = json_u64_or(json, numbers[i].name, 0);
         set(out, i, value);
     }
     for (size_t i = 0; i < COMPACT_LEFT_COUNT; i++)

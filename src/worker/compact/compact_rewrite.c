@@ -73,7 +73,6 @@ static status set_curve(struct rewrite *rewrite, struct str text)
 static status set_order(struct rewrite *rewrite)
 {
     const struct json *order = rewrite->job->table.metadata->sort_order;
-    struct str text = STR("");
     bool sorts = rewrite->job->rules.sort;
     if (!sorts && rewrite->group->way != COMPACT_PART)
         return OK;
@@ -83,7 +82,7 @@ static status set_order(struct rewrite *rewrite)
     rewrite->work.moves = rewrite->made->moves = moves.data;
     if (!sorts)
         return OK;
-    (void)json_as_str(json_get(rewrite->job->task->input, "sort-order"), &text);
+    struct str text = json_text(rewrite->job->task->input, "sort-order");
     if (str_starts(text, STR("zorder(")) && str_ends(text, STR(")")))
         return set_curve(rewrite, text);
     if (text.size > 0)
@@ -123,9 +122,8 @@ static status run_program(void *context, struct str request, struct arena *arena
                           const struct json **out)
 {
     struct compact_job *job = context;
-    struct str engine = STR("");
     TRY(worker_run_rewriter(job->task, request, arena, diag, out));
-    (void)json_as_str(json_get(*out, "engine"), &engine);
+    struct str engine = json_text(*out, "engine");
     job->report.program_groups++;
     job->report.gpu_groups += str_is(engine, "gpu");
     return OK;

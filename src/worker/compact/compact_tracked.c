@@ -44,9 +44,9 @@ static status take_add(void *context, const struct delta_action *add, struct dia
     int64_t *tracked = ARENA_ARRAY(tracking->arena, int64_t, ENGINE_TRACKED_COUNT);
     if (tracked == NULL)
         return delta_exhausted(diag);
-    tracked[ENGINE_TRACKED_ID] = i64_max(delta_number(add->body, "baseRowId", -1), -1);
+    tracked[ENGINE_TRACKED_ID] = i64_max(json_i64_or(add->body, "baseRowId", -1), -1);
     tracked[ENGINE_TRACKED_VERSION] =
-        i64_max(delta_number(add->body, "defaultRowCommitVersion", -1), -1);
+        i64_max(json_i64_or(add->body, "defaultRowCommitVersion", -1), -1);
     (*source)->tracked = tracked;
     return OK;
 }

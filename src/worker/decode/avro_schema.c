@@ -56,8 +56,7 @@ static bool fits(struct shape *shape, enum shape_meaning meaning, const struct j
 
 static void set_meaning(struct shape *shape, const struct json *schema)
 {
-    struct str name = STR("");
-    (void)json_as_str(json_get(schema, "logicalType"), &name);
+    struct str name = json_text(schema, "logicalType");
     for (size_t i = 0; i < COUNTOF(logical_types); i++) {
         if (logical_types[i].kind == shape->kind && str_is(name, logical_types[i].name) &&
             fits(shape, logical_types[i].meaning, schema)) {

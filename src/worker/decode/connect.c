@@ -116,9 +116,8 @@ static status add_part(struct shape_maker *maker, struct shape *shape, const str
 status connect_shape(struct shape_maker *maker, const struct json *schema, struct shape **out)
 {
     const struct json *fields = NULL, *field;
-    struct str type = STR("");
     size_t i = 0;
-    (void)json_as_str(json_get(schema, "type"), &type);
+    struct str type = json_text(schema, "type");
     while (i < COUNTOF(kinds) && !str_is(type, kinds[i].name))
         i++;
     if (i == COUNTOF(kinds))

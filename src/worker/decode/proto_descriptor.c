@@ -26,18 +26,11 @@ static const char descriptor_file[] =
     "  bool = 8; string = 9; bytes = 12; uint32 = 13; sfixed32 = 15; sfixed64 = 16; sint32 = 17;"
     "  sint64 = 18; }";
 
-static struct str text_of(const struct json *object, const char *name)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, name), &text);
-    return text;
-}
-
 static void write_numbered(const struct json *item, struct buf *out)
 {
     int32_t number = 0;
     (void)json_as_i32(json_get(item, "number"), &number);
-    buf_printf(out, " %.*s = %d;\n", STR_ARG(text_of(item, "name")), number);
+    buf_printf(out, " %.*s = %d;\n", STR_ARG(json_text(item, "name")), number);
 }
 
 /* The members of a oneof follow each other. An optional field of proto3 is a oneof of its own. */
@@ -46,15 +39,15 @@ static void write_fields(const struct json *fields, struct buf *out)
     const struct json *field;
     int32_t open = -1;
     for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &field);) {
-        struct str type = text_of(field, "type_name");
+        struct str type = json_text(field, "type_name");
         int32_t oneof = -1;
         (void)json_as_i32(json_get(field, "oneof"), &oneof);
         if (oneof != open)
             buf_printf(out, "%s%s", open >= 0 ? "}" : "", oneof >= 0 ? "oneof _ {" : "");
         open = oneof;
-        if (str_is(text_of(field, "label"), "repeated"))
+        if (str_is(json_text(field, "label"), "repeated"))
             buf_str(out, STR("repeated "));
-        buf_str(out, type.size > 0 ? type : text_of(field, "type"));
+        buf_str(out, type.size > 0 ? type : json_text(field, "type"));
         write_numbered(field, out);
     }
     if (open >= 0)
@@ -67,9 +60,8 @@ static void write_types(const struct json *outer, struct buf *out)
     const struct json *type, *symbol;
     struct json_iter iter = json_iter(json_get(outer, "messages"));
     while (json_next(&iter, NULL, &type)) {
-        bool is_entry = false;
-        (void)json_as_bool(json_get(json_get(type, "options"), "map_entry"), &is_entry);
-        buf_printf(out, "message %.*s {%s\n", STR_ARG(text_of(type, "name")),
+        bool is_entry = json_bool_or(json_get(type, "options"), "map_entry", false);
+        buf_printf(out, "message %.*s {%s\n", STR_ARG(json_text(type, "name")),
                    is_entry ? " option map_entry = true;" : "");
         write_fields(json_get(type, "fields"), out);
         write_types(type, out);
@@ -77,7 +69,7 @@ static void write_types(const struct json *outer, struct buf *out)
     }
     for (iter = json_iter(json_get(outer, "enums")); json_next(&iter, NULL, &type);) {
         struct json_iter symbols = json_iter(json_get(type, "symbols"));
-        buf_printf(out, "enum %.*s {\n", STR_ARG(text_of(type, "name")));
+        buf_printf(out, "enum %.*s {\n", STR_ARG(json_text(type, "name")));
         while (json_next(&symbols, NULL, &symbol))
             write_numbered(symbol, out);
         buf_byte(out, '}');
@@ -99,7 +91,7 @@ status proto_descriptor_text(struct str bytes, struct arena *arena, struct diag 
     TRY(proto_row(&row, file->first_inner, bytes));
     TRY(row_finish(&row, arena, &json));
     buf_init(&text, arena, ROW_BYTES_MAX);
-    struct str syntax = text_of(json, "syntax"), package = text_of(json, "package");
+    struct str syntax = json_text(json, "syntax"), package = json_text(json, "package");
     buf_printf(&text, "%s = \"%.*s\";\n", str_is(syntax, "editions") ? "edition" : "syntax",
                STR_ARG(syntax));
     if (package.size > 0)

@@ -17,13 +17,6 @@
 
 enum { FILES_MAX = 1000, FILE_TAG = 0x0a };
 
-static struct str text_of(const struct json *object, const char *name)
-{
-    struct str text = STR("");
-    (void)json_as_str(json_get(object, name), &text);
-    return text;
-}
-
 static status parse(struct shape_maker *maker, struct str text, const struct json **out)
 {
     const struct json_limits limits = json_limits_document();
@@ -81,11 +74,11 @@ static status json_shape(struct shape_maker *maker, const struct json *schema, s
 static status native_shape(struct shape_maker *maker, const struct json *schema, struct shape **out)
 {
     struct str *files = ARENA_ARRAY(maker->arena, struct str, FILES_MAX);
-    struct str name = text_of(schema, "rootMessageTypeName"), set;
+    struct str name = json_text(schema, "rootMessageTypeName"), set;
     size_t count = 0;
     if (files == NULL)
         return FAIL(maker->diag, NOMEM, "could not allocate a schema");
-    TRY(base64_decode(maker->arena, text_of(schema, "fileDescriptorSet"), maker->diag, &set));
+    TRY(base64_decode(maker->arena, json_text(schema, "fileDescriptorSet"), maker->diag, &set));
     for (struct cursor at = cursor_of(set); cursor_left(&at) > 0; count++) {
         bool is_file = cursor_u8(&at) == FILE_TAG;
         struct str file = cursor_text(&at);
@@ -119,11 +112,11 @@ static status flat_shape(struct shape_maker *maker, const struct json *schema,
 {
     const struct json *fields = NULL, *field;
     struct buf text;
-    TRY(parse(maker, text_of(properties, "__PARSING_INFO__"), &fields));
+    TRY(parse(maker, json_text(properties, "__PARSING_INFO__"), &fields));
     buf_init(&text, maker->arena, SCHEMA_TEXT_MAX);
     buf_str(&text, STR("syntax = \"proto3\"; message Row {\n"));
     for (size_t i = 0; (field = json_at(fields, i)) != NULL; i++) {
-        struct str type = text_of(field, "type"), name = text_of(field, "name");
+        struct str type = json_text(field, "type"), name = json_text(field, "name");
         int32_t number = 0;
         if (str_is(type, "MESSAGE") || str_is(type, "GROUP") || str_is(type, "ENUM") ||
             !is_zero(json_get(json_at(json_get(schema, "fields"), i), "default")))
@@ -132,7 +125,7 @@ static status flat_shape(struct shape_maker *maker, const struct json *schema,
                         "message or an enum, or has a default; send with PROTOBUF_NATIVE",
                         STR_ARG(str_cut(name, 200)));
         (void)json_as_i32(json_get(field, "number"), &number);
-        if (str_is(text_of(field, "label"), "LABEL_REPEATED"))
+        if (str_is(json_text(field, "label"), "LABEL_REPEATED"))
             buf_str(&text, STR("repeated "));
         for (size_t at = 0; at < type.size; at++)
             buf_byte(&text, (char)(type.data[at] | ('a' - 'A')));
@@ -191,8 +184,9 @@ static status read_half(struct arena *arena, const struct json *answer, const st
 {
     struct shape_maker maker = {.arena = arena, .diag = diag};
     const struct json *outer = json_get(answer, "properties"), *properties = NULL;
-    struct str type = text_of(outer, is_key ? "key.schema.type" : "value.schema.type");
-    struct str text = text_of(outer, is_key ? "key.schema.properties" : "value.schema.properties");
+    struct str type = json_text(outer, is_key ? "key.schema.type" : "value.schema.type");
+    struct str text =
+        json_text(outer, is_key ? "key.schema.properties" : "value.schema.properties");
     if (is_key && is_plain_key(type, out))
         return OK;
     if (text.size > 0)
@@ -211,8 +205,8 @@ static status read_pair(const struct json *answer, struct diag *diag, struct kno
     *key = (struct known_schema){.id.kind = ID_OF_TOPIC, .title = schema->title};
     schema->of_key = key;
     schema->has_key_inline =
-        !str_is(text_of(json_get(answer, "properties"), "kv.encoding.type"), "SEPARATED");
-    TRY(parse(&maker, text_of(answer, "data"), &pair));
+        !str_is(json_text(json_get(answer, "properties"), "kv.encoding.type"), "SEPARATED");
+    TRY(parse(&maker, json_text(answer, "data"), &pair));
     TRY(read_half(&schema->arena, answer, pair, true, diag, key));
     return read_half(&schema->arena, answer, pair, false, diag, schema);
 }
@@ -237,7 +231,7 @@ status pulsar_schema_load(struct schemas *schemas, struct known_schema *schema, 
         return FAIL(diag, INVALID, "it has more than %d bytes", SCHEMA_TEXT_MAX);
     if (parse(&maker, body, &answer).code == STATUS_NOMEM)
         return FAIL(diag, NOMEM, "could not allocate a schema");
-    struct str type = text_of(answer, "type");
+    struct str type = json_text(answer, "type");
     if (type.size == 0)
         return FAIL(diag, UNAVAILABLE,
                     "the answer about %s is not a schema; check \"pulsar-admin\"", schema->title);

@@ -80,12 +80,6 @@ static status keep(struct fetching *f, struct str name, struct str text)
     return OK;
 }
 
-static struct str text_or(const struct json *object, const char *name, struct str absent)
-{
-    (void)json_as_str(json_get(object, name), &absent);
-    return absent;
-}
-
 static status set_language(struct fetching *f, struct str name)
 {
     static const char *const names[] = {"AVRO", "PROTOBUF", "JSON"};
@@ -124,7 +118,7 @@ static status fetch_confluent(struct fetching *f, struct buf *path, struct str n
     if (!json_as_str(json_get(answer, "schema"), &text))
         return refuse_answer(f, buf_view(path));
     if (f->path_count == 1)
-        TRY(set_language(f, text_or(answer, "schemaType", STR("AVRO"))));
+        TRY(set_language(f, json_str_or(answer, "schemaType", STR("AVRO"))));
     struct json_iter iter = json_iter(json_get(answer, "references"));
     while (json_next(&iter, NULL, &reference)) {
         int32_t version;
@@ -137,7 +131,7 @@ static status fetch_confluent(struct fetching *f, struct buf *path, struct str n
         write_subject(f, subject, &inner);
         /* Old messages need a version even after somebody has deleted it. */
         buf_printf(&inner, "/versions/%d?deleted=true", version);
-        TRY(fetch_confluent(f, &inner, text_or(reference, "name", STR(""))));
+        TRY(fetch_confluent(f, &inner, json_text(reference, "name")));
     }
     return keep(f, name, text);
 }
@@ -158,14 +152,14 @@ static status find_language(struct fetching *f, struct str path, struct str text
     TRY(json_parse(f->schemas->scratch, text, &limits, f->diag, &json));
     bool is_json = f->schemas->definition->format == PIPELINE_JSON ||
                    json_get(json, "$schema") != NULL || json_get(json, "properties") != NULL ||
-                   str_is(text_or(json, "type", STR("")), "object");
+                   str_is(json_text(json, "type"), "object");
     f->schema->language = is_json ? LANGUAGE_JSON : LANGUAGE_AVRO;
     return OK;
 }
 
 static bool write_version_path(const struct json *reference, struct buf *path)
 {
-    struct str group = text_or(reference, "groupId", STR("default")), artifact, version;
+    struct str group = json_str_or(reference, "groupId", STR("default")), artifact, version;
     if (!json_as_str(json_get(reference, "artifactId"), &artifact) ||
         !json_as_str(json_get(reference, "version"), &version) ||
         group.size + artifact.size + version.size > SUBJECT_MAX)
@@ -204,7 +198,7 @@ static status fetch_apicurio(struct fetching *f, struct buf *path, struct str na
         buf_init(&inner, arena, PATH_BYTES_MAX);
         if (!write_version_path(reference, &inner))
             return refuse_answer(f, base);
-        TRY(fetch_apicurio(f, &inner, text_or(reference, "name", STR(""))));
+        TRY(fetch_apicurio(f, &inner, json_text(reference, "name")));
     }
     return keep(f, name, text);
 }

@@ -63,8 +63,7 @@ static bool moves_a_key(const struct ingest_message *message)
 static bool was_sent_before(struct ingest *ingest, const struct ingest_id *id,
                             const struct json *source)
 {
-    uint64_t lsn = 0;
-    (void)json_as_u64(json_get(source, "lsn"), &lsn);
+    uint64_t lsn = json_u64_or(source, "lsn", 0);
     uint64_t print = hash128(ingest__id_key(id), lsn).low;
     uint64_t *slot = &ingest->moves[print % MOVES_KEPT];
     bool is_known = *slot == print;
@@ -138,14 +137,13 @@ status ingest__watch_key(struct ingest *ingest, struct ingest_sink *sink,
     const struct check shared = {key, INGEST_HAS_ROW, shared_key};
     struct str connector = STR(""), op = STR("");
     struct ingest_recent *recent;
-    uint64_t transaction = 0;
     if (!ingest__reads_events(ingest))
         return watch_plain_row(ingest, sink, message, row, key, diag);
     (void)json_as_str(json_get(source, "connector"), &connector);
     if (!str_is(connector, "postgresql") || !row->id.is_row || ingest->replay.is_running)
         return OK;
     (void)json_as_str(json_get(row->record.event, "op"), &op);
-    (void)json_as_u64(json_get(source, "txId"), &transaction);
+    uint64_t transaction = json_u64_or(source, "txId", 0);
     TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
     if (str_is(op, "d")) {
         bool was_shared = false;

@@ -58,8 +58,7 @@ static bool list_has(struct str list, uint64_t wanted)
 
 static uint64_t origin_id(const struct ingest_partition *partition, const struct json *source)
 {
-    struct str connector = STR("");
-    (void)json_as_str(json_get(source, "name"), &connector);
+    struct str connector = json_text(source, "name");
     return hash128(connector, hash128(partition->topic->name, (uint64_t)partition->number).low).low;
 }
 
@@ -75,10 +74,8 @@ status ingest__shared_note_event(struct ingest *ingest, struct ingest_partition 
                                  const struct json *event, struct diag *diag)
 {
     const struct json *source = json_get(event, "source");
-    struct str op = STR("");
-    uint64_t transaction = 0;
-    (void)json_as_u64(json_get(source, "txId"), &transaction);
-    (void)json_as_str(json_get(event, "op"), &op);
+    uint64_t transaction = json_u64_or(source, "txId", 0);
+    struct str op = json_text(event, "op");
     /* A snapshot has a transaction of its own, and may interrupt the changes of another. */
     if (transaction == 0 || str_is(op, "r"))
         return OK;
@@ -304,9 +301,8 @@ status ingest__shared_has(struct ingest *ingest, struct ingest_sink *sink,
                           const struct ingest_message *message, const struct json *source,
                           struct str key, struct diag *diag, bool *out)
 {
-    uint64_t transaction = 0;
     *out = false;
-    (void)json_as_u64(json_get(source, "txId"), &transaction);
+    uint64_t transaction = json_u64_or(source, "txId", 0);
     if (transaction == 0 || message->source == NULL)
         return OK;
     if (!sink->shared.has_read_summaries && sink->table.metadata->current != NULL)

@@ -122,8 +122,7 @@ static void watch_names(struct ingest_columns *columns, const struct format_reco
 
 static struct str name_of(const struct json *field)
 {
-    struct str name = STR("");
-    (void)json_as_str(json_get(field, "name"), &name);
+    struct str name = json_text(field, "name");
     return name;
 }
 

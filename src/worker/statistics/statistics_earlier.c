@@ -13,13 +13,6 @@
 
 enum { FILE_BYTES_MAX = 1 << 30 };
 
-static int64_t id_of(const struct json *object, const char *key)
-{
-    int64_t id = -1;
-    (void)json_as_i64(json_get(object, key), &id);
-    return id;
-}
-
 static bool is_of_column(const struct json *blob, int32_t column)
 {
     const struct json *fields = json_get(blob, "fields");
@@ -62,7 +55,7 @@ static const struct json *find_statistics(const struct statistics *work, int64_t
     struct json_iter iter = json_iter(work->history->statistics);
     const struct json *file;
     while (json_next(&iter, NULL, &file))
-        if (id_of(file, "snapshot-id") == snapshot)
+        if (json_i64_or(file, "snapshot-id", -1) == snapshot)
             return has_all_columns(work, file) ? file : NULL;
     return NULL;
 }

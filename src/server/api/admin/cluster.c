@@ -232,8 +232,7 @@ static status read_addition(struct change_call *call)
                       &call->change.peer_address));
     call->change.api_address = (struct str){"", 0};
     (void)json_as_str(json_get(body, "api-address"), &call->change.api_address);
-    bool stays = false;
-    (void)json_as_bool(json_get(body, "learner"), &stays);
+    bool stays = json_bool_or(body, "learner", false);
     call->change.wish = stays ? NODE_WISH_LEARNER : NODE_WISH_VOTER;
     if (json_as_str(json_get(body, "node-id"), &id) &&
         (id.size != ID_TEXT - 1 || !hex_id_read(id, &call->change.id)))

@@ -54,8 +54,7 @@ static struct str state_of(const struct json *pipeline)
 
 static bool is_lag_unknown(const struct json *pipeline)
 {
-    bool is_known = true;
-    (void)json_as_bool(json_get(pipeline, "lag-is-known"), &is_known);
+    bool is_known = json_bool_or(pipeline, "lag-is-known", true);
     return !is_known && html_number_at(pipeline, "lag") == 0;
 }
 

@@ -242,8 +242,7 @@ static status find_time_column(const struct adviser *adviser, struct str *out)
     TRY(catalog_scan_schema(&rows, rows.current_schema_id, adviser->item->context->diag, &schema));
     for (struct json_iter iter = json_iter(json_get(schema, "fields"));
          out->size == 0 && json_next(&iter, NULL, &field);) {
-        struct str type = STR("");
-        (void)json_as_str(json_get(field, "type"), &type);
+        struct str type = json_text(field, "type");
         if (str_is(type, "date") || str_starts(type, STR("timestamp")))
             (void)json_as_str(json_get(field, "name"), out);
     }

@@ -96,12 +96,11 @@ static status put_iceberg(struct hive_call *self, bool awaits_file, struct buf *
 {
     bool is_view = self->table.object == CATALOG_HIVE_VIEW;
     struct catalog_hive_summary summary;
-    struct str owner = STR("tarn");
 
     TRY(catalog_hive_summarize(&self->context, &self->table, &summary));
     if (awaits_file)
         TRY(check_files(self, &summary));
-    (void)json_as_str(json_get(summary.properties, "owner"), &owner);
+    struct str owner = json_str_or(summary.properties, "owner", STR("tarn"));
     hive_put_text(out, TABLE_OWNER, owner);
     for (int id = TABLE_CREATED; id <= TABLE_RETENTION; id++)
         hive_put_number(out, HIVE_I32, id, 0);

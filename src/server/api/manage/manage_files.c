@@ -199,11 +199,9 @@ status manage__files_why(struct manage_call *call)
     struct question question = {.call = call, .context = context_of(call)};
     struct json_writer *w = &question.w;
     struct restored_path restored;
-    struct str token = STR("");
     const char *kind = NULL;
-    bool is_brief = false;
-    (void)json_as_str(json_get(call->body, "page-token"), &token);
-    (void)json_as_bool(json_get(call->body, "brief"), &is_brief);
+    struct str token = json_text(call->body, "page-token");
+    bool is_brief = json_bool_or(call->body, "brief", false);
     TRY(read_path(call, &question.context, &question.warehouse, &question.path));
     TRY(stores_get(call->api->stores, &question.warehouse, &call->diag, &question.journal.store));
     question.journal.root = question.warehouse.location;

@@ -553,13 +553,12 @@ status manage__task_fail(struct manage_call *call, struct jobs_context *context)
     struct str class_ = STR("transient");
     struct str why = {"", 0};
     enum jobs_failure failure;
-    uint64_t wait_ms = 0;
     struct word word;
     bool found;
     TRY(read_word(call, "error", &word));
     TRY(json_opt_str(call->body, "error", "the request", &call->diag, &why, &found));
     TRY(json_opt_str(call->body, "error-class", "the request", &call->diag, &class_, &found));
-    (void)json_as_u64(json_get(call->body, "retry-after-ms"), &wait_ms);
+    uint64_t wait_ms = json_u64_or(call->body, "retry-after-ms", 0);
     if (!jobs_failure_named(class_, &failure))
         return FAIL(&call->diag, INVALID,
                     "\"error-class\" must be one of transient, conflict, throttled, permanent, "
@@ -618,11 +617,10 @@ status manage__worker_heartbeat(struct manage_call *call, struct jobs_context *c
 {
     struct jobs_task *tasks;
     uint64_t session = 0;
-    bool draining = false;
     struct str name;
     size_t count;
     TRY(need_u64(call, "session", &session));
-    (void)json_as_bool(json_get(call->body, "draining"), &draining);
+    bool draining = json_bool_or(call->body, "draining", false);
     TRY(manage__worker_name(call, context, &name));
     TRY(jobs_heartbeat(context, name, session, draining, &tasks, &count));
     TRY(manage__say_all(context, json_get(call->body, "logs")));
@@ -634,8 +632,7 @@ status manage__worker_heartbeat(struct manage_call *call, struct jobs_context *c
 static status wait_of_claim(struct manage_call *call, struct jobs_context *context, struct str name)
 {
     struct jobs_worker worker;
-    uint64_t wait_ms = 0;
-    (void)json_as_u64(json_get(call->body, "wait-ms"), &wait_ms);
+    uint64_t wait_ms = json_u64_or(call->body, "wait-ms", 0);
     TRY(jobs_get_worker(context, name, &worker));
     call->tries += (uint32_t)u64_min(context->passed_over, TRIES_OF_FOREIGN_MAX);
     call->wait_ms = worker.draining ? 0 : u64_min(wait_ms, CLAIM_WAIT_MS_MAX);
@@ -676,11 +673,10 @@ status manage__worker_claim(struct manage_call *call, struct jobs_context *conte
     const struct json *done = json_get(call->body, "done");
     struct jobs_task *tasks;
     uint64_t session = 0;
-    uint64_t max = 1;
     struct str name;
     size_t count;
     TRY(need_u64(call, "session", &session));
-    (void)json_as_u64(json_get(call->body, "max"), &max);
+    uint64_t max = json_u64_or(call->body, "max", 1);
     if (done != NULL)
         TRY(complete_many(call, context, done));
     TRY(manage__worker_name(call, context, &name));

@@ -35,7 +35,6 @@ status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
     const struct json *list = json_get(said, "lines");
     struct json_iter iter = json_iter(list);
     const struct json *item;
-    uint64_t from = 0;
     size_t count = 0;
     if (said == NULL)
         return OK;
@@ -45,7 +44,7 @@ status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
     struct jobs_line *lines = ARENA_ARRAY(context->arena, struct jobs_line, json_size(list) + 1);
     if (lines == NULL)
         return FAIL(context->diag, NOMEM, "could not store the log of a task: no memory");
-    (void)json_as_u64(json_get(said, "from"), &from);
+    uint64_t from = json_u64_or(said, "from", 0);
     while (json_next(&iter, NULL, &item)) {
         lines[count] =
             (struct jobs_line){.number = from == 0 ? 0 : from + count, .severity = LOG_INFO};

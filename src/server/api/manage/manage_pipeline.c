@@ -218,10 +218,9 @@ static status check_rollback(void *self, const struct catalog_request *request)
 
 status manage__pipeline_create(struct manage_call *call, struct streams_context *context)
 {
-    struct str name = STR("");
     TRY(take_ownership(call, context));
     TRY(streams_create(context, call->body, call->sealed));
-    (void)json_as_str(json_get(call->body, "name"), &name);
+    struct str name = json_text(call->body, "name");
     call->http = 201;
     return show(call, context, name);
 }
@@ -274,8 +273,7 @@ status manage__pipeline_report(struct manage_call *call, struct streams_context 
 {
     struct streams_pipeline pipeline;
     struct json_writer w;
-    bool wants = false;
-    (void)json_as_bool(json_get(call->body, "wants-definition"), &wants);
+    bool wants = json_bool_or(call->body, "wants-definition", false);
     json_writer_init(&w, &call->answer);
     jw_object(&w);
     TRY(streams_report(context, call->ident.name, call->body, &w, &pipeline));

@@ -38,10 +38,9 @@ static status read_table(struct adoption *self, struct api_call *call, struct ca
 {
     struct catalog_context *context = &self->context;
     const struct catalog_ident *ident = &call->request.ident;
-    struct catalog_hive_table table = {.name = delta_text(call->request.body, "name")};
+    struct catalog_hive_table table = {.name = json_text(call->request.body, "name")};
     struct catalog_warehouse warehouse;
     struct hive_filter all;
-    bool overwrites = false;
 
     TRY(catalog_warehouse_get(context->view, context->arena, call->request.warehouse,
                               call->api->options, context->diag, &warehouse));
@@ -53,7 +52,7 @@ static status read_table(struct adoption *self, struct api_call *call, struct ca
     if (table.object != CATALOG_HIVE_OWN)
         return FAIL(context->diag, NO_SUCH_TABLE, "Table does not exist: %.*s",
                     STR_ARG(str_cut(table.name, 200)));
-    (void)json_as_bool(json_get(call->request.body, "overwrite"), &overwrites);
+    bool overwrites = json_bool_or(call->request.body, "overwrite", false);
     if (hive_is_view(table.table))
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "A view of Hive has no files to adopt");
     if (!overwrites)

@@ -94,7 +94,7 @@ static status prepare_step(struct api_call *call, struct catalog_delta_step *ste
     if (call->delta.has_commit && step->table == 0)
         return run(work, call->new_location, make_ready, "Cannot create the table");
     TRY(delta_parse(step->metadata, call->exchange->arena, &call->diag, &metadata));
-    struct str location = delta_text(metadata, "location");
+    struct str location = json_text(metadata, "location");
     if (call->delta.has_commit)
         return run(work, location, make_ready, "Cannot take the Delta commit");
     return run(work, location, make_ready,

@@ -75,10 +75,9 @@ static status may_import(struct api_call *call, struct kv_reader *view, bool is_
     struct catalog_ident ident = call->request.ident;
     uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
     struct catalog_warehouse warehouse;
-    bool overwrites = false;
     size_t count = 0;
 
-    (void)json_as_bool(json_get(call->request.body, "overwrite"), &overwrites);
+    bool overwrites = json_bool_or(call->request.body, "overwrite", false);
     TRY(json_need_str(call->request.body, "name", "register request", &call->diag, &ident.name));
     TRY(catalog_warehouse_get(view, context.arena, call->request.warehouse, call->api->options,
                               &call->diag, &warehouse));
@@ -104,7 +103,7 @@ static status import_log(struct api_call *call, struct str *location)
     TRY(result);
     if (may)
         TRY(call__import(call, &import));
-    *location = may ? delta_text(call->request.body, "metadata-location") : STR("");
+    *location = may ? json_text(call->request.body, "metadata-location") : STR("");
     return OK;
 }
 
@@ -119,7 +118,7 @@ status call__read_metadata_file(struct api_call *call)
         str_ends(location, STR("/" DELTA_LOG "/")) || str_ends(location, STR("/" HUDI_FOLDER "/"));
     if (is_table && str_is(location, HIVE_ADOPTED_FILE)) {
         TRY(call__adopt_hive(call));
-        location = delta_text(call->request.body, "metadata-location");
+        location = json_text(call->request.body, "metadata-location");
     } else if (is_table && (str_ends(location, STR("/" DELTA_LOG)) ||
                             str_ends(location, STR("/" HUDI_FOLDER)))) {
         TRY(import_log(call, &location));

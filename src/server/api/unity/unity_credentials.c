@@ -109,7 +109,7 @@ static status find_by_id(struct api_call *call)
 
 status unity__parse_credentials(struct unity_call *self)
 {
-    struct str operation = delta_text(self->sent, "operation");
+    struct str operation = json_text(self->sent, "operation");
 
     if (self->is_delta_api) {
         TRY(unity__parameter(self, "operation", &operation));
@@ -134,7 +134,7 @@ status unity__credentials(struct api_call *call)
 status unity__no_credentials(struct api_call *call)
 {
     struct unity_call *self = unity_of(call);
-    struct str location = delta_text(self->sent, "url");
+    struct str location = json_text(self->sent, "url");
 
     if (self->is_delta_api)
         TRY(unity__parameter(self, "location", &location));

@@ -23,7 +23,7 @@ static void begin_list(struct unity_call *self, const char *name)
 
 static status end_list(struct unity_call *self, const struct json *page)
 {
-    struct str token = delta_text(page, "next-page-token");
+    struct str token = json_text(page, "next-page-token");
 
     jw_end(&self->w);
     jw_put_nonempty(&self->w, "next_page_token", token);
@@ -114,7 +114,7 @@ static status write_schema(struct unity_call *self, struct str name, const struc
     jw_put_i64(w, "created_at", 0);
     jw_put_i64(w, "updated_at", 0);
     if (json_get(properties, "comment") != NULL)
-        jw_put_str(w, "comment", delta_text(properties, "comment"));
+        jw_put_str(w, "comment", json_text(properties, "comment"));
     jw_put_object(w, "properties");
     (void)jw_members(w, properties, NULL);
     jw_end(w);
@@ -137,10 +137,10 @@ status unity__parse_schema(struct unity_call *self)
     jw_put_object(w, "properties");
     if (json_is(properties, JSON_OBJECT))
         (void)jw_members(w, properties, own);
-    if (delta_text(self->sent, "comment").size > 0)
-        jw_put_str(w, "comment", delta_text(self->sent, "comment"));
-    if (delta_text(self->sent, "storage_root").size > 0)
-        jw_put_str(w, "location", delta_text(self->sent, "storage_root"));
+    if (json_text(self->sent, "comment").size > 0)
+        jw_put_str(w, "comment", json_text(self->sent, "comment"));
+    if (json_text(self->sent, "storage_root").size > 0)
+        jw_put_str(w, "location", json_text(self->sent, "storage_root"));
     jw_end(w);
     jw_end(w);
     return unity__send(self);
@@ -212,7 +212,7 @@ status unity__tables(struct api_call *call)
     access.catalog.arena = &scratch;
     for (struct json_iter iter = json_iter(json_get(page, "identifiers"));
          is_ok(result) && json_next(&iter, NULL, &one); arena_rewind(&scratch, 1 << 16))
-        result = write_listed(self, access, &warehouse, delta_text(one, "name"));
+        result = write_listed(self, access, &warehouse, json_text(one, "name"));
     arena_deinit(&scratch);
     TRY(result);
     return end_list(self, page);

@@ -76,8 +76,8 @@ status unity__parse_external(struct unity_call *self)
     struct str location;
 
     TRY(unity__names_of_body(self, "schema_name", "name"));
-    if (!str_is(delta_text(self->sent, "table_type"), "EXTERNAL") ||
-        !str_is(delta_text(self->sent, "data_source_format"), "DELTA"))
+    if (!str_is(json_text(self->sent, "table_type"), "EXTERNAL") ||
+        !str_is(json_text(self->sent, "data_source_format"), "DELTA"))
         return FAIL(&self->call.diag, INVALID,
                     "This route takes EXTERNAL tables of the format DELTA. Managed tables are "
                     "created by /delta/v1");
@@ -94,7 +94,7 @@ status unity__parse_create(struct unity_call *self)
     TRY(json_need_str(self->sent, "location", "the request", &call->diag, &call->new_location));
     if (call->request.ident.name.size == 0)
         return FAIL(&call->diag, INVALID, "the table's name is empty");
-    if (str_is(delta_text(self->sent, "table-type"), "EXTERNAL"))
+    if (str_is(json_text(self->sent, "table-type"), "EXTERNAL"))
         return register_folder(self, call->new_location);
     TRY(json_need_str(properties, DELTA_TABLE_ID, "the properties of a managed table", &call->diag,
                       &call->delta.uuid));
@@ -130,9 +130,9 @@ static status take_commit(struct unity_call *self, const struct json *commit)
                     "a commit needs a version from 1 on, and the file-name <version>.<uuid>.json");
     for (struct json_iter iter = json_iter(json_get(self->sent, "requirements"));
          json_next(&iter, NULL, &one);) {
-        struct str type = delta_text(one, "type");
+        struct str type = json_text(one, "type");
         if (str_is(type, "assert-table-uuid"))
-            delta->uuid = delta_text(one, "uuid");
+            delta->uuid = json_text(one, "uuid");
         else if (!str_is(type, "assert-etag")) /* the version says more */
             return FAIL(diag, INVALID, "unknown requirement \"%.*s\"", STR_ARG(str_cut(type, 100)));
     }
@@ -150,7 +150,7 @@ status unity__parse_commit(struct unity_call *self)
 
     TRY(json_need_array(self->sent, "updates", "the request", &call->diag, &updates));
     for (struct json_iter iter = json_iter(updates); json_next(&iter, NULL, &update);) {
-        struct str action = delta_text(update, "action");
+        struct str action = json_text(update, "action");
         if (str_is(action, "add-commit"))
             TRY(take_commit(self, json_get(update, "commit")));
         else if (str_is(action, "update-metadata-snapshot-version"))

@@ -15,7 +15,7 @@ static struct str type_of(const struct catalog_delta_log *log)
 static status schema_of(const struct catalog_delta_log *log, struct arena *arena, struct diag *diag,
                         const struct json **out)
 {
-    return delta_parse(delta_text(log->state.metadata, "schemaString"), arena, diag, out);
+    return delta_parse(json_text(log->state.metadata, "schemaString"), arena, diag, out);
 }
 
 /* The protocol travels as properties. */
@@ -29,7 +29,7 @@ static void write_properties(struct unity_call *self, const struct delta_state *
     jw_put_raw(&self->w, "properties", STR("{"));
     for (size_t i = 0; i < COUNTOF(versions); i++)
         buf_printf(out, "%s\"delta.%s\":\"%" PRId64 "\"", i > 0 ? "," : "", versions[i],
-                   delta_number(state->protocol, versions[i], 1));
+                   json_i64_or(state->protocol, versions[i], 1));
     for (struct json_iter iter = json_iter(json_get(state->protocol, "writerFeatures"));
          json_next(&iter, NULL, &value);) {
         if (!json_as_str(value, &name))
@@ -128,7 +128,7 @@ static status write_loaded(struct unity_call *self, const struct catalog_delta_l
     jw_put_str(w, "table-type", type_of(log));
     jw_put_str(w, "table-uuid", log->uuid);
     jw_put_str(w, "location", log->location);
-    jw_put_i64(w, "created-time", delta_number(metadata, "createdTime", 0));
+    jw_put_i64(w, "created-time", json_i64_or(metadata, "createdTime", 0));
     jw_put_i64(w, "updated-time", log->updated_ms);
     jw_put_raw(w, "columns", STR(" "));
     write_type(schema, &self->text);
@@ -150,7 +150,7 @@ static void write_type_text(const struct json *type, struct buf *out)
 {
     static const char *const names[][2] = {
         {"long", "bigint"}, {"integer", "int"}, {"short", "smallint"}, {"byte", "tinyint"}};
-    struct str name = delta_text(type, "type");
+    struct str name = json_text(type, "type");
     const struct json *field;
 
     if (json_as_str(type, &name)) {
@@ -162,7 +162,7 @@ static void write_type_text(const struct json *type, struct buf *out)
     buf_printf(out, "%.*s<", STR_ARG(name));
     for (struct json_iter iter = json_iter(json_get(type, "fields"));
          json_next(&iter, NULL, &field);) {
-        buf_printf(out, "%.*s:", STR_ARG(delta_text(field, "name")));
+        buf_printf(out, "%.*s:", STR_ARG(json_text(field, "name")));
         write_type_text(json_get(field, "type"), out);
         buf_str(out, iter.left > 0 ? STR(",") : STR(""));
     }
@@ -177,7 +177,7 @@ static void write_type_text(const struct json *type, struct buf *out)
 
 static void write_type_name(struct json_writer *w, const struct json *type, struct buf *text)
 {
-    struct str name = delta_text(type, "type"), word = STR(""), precision = STR("0");
+    struct str name = json_text(type, "type"), word = STR(""), precision = STR("0");
     int64_t number = 0;
 
     (void)json_as_str(type, &name);
@@ -197,11 +197,10 @@ static void write_column(struct json_writer *w, const struct json *field,
                          const struct json *partitions, struct buf *text)
 {
     const struct json *type = json_get(field, "type"), *one;
-    struct str comment = delta_text(json_get(field, "metadata"), "comment");
-    bool is_nullable = true;
+    struct str comment = json_text(json_get(field, "metadata"), "comment");
     int64_t at = 0;
 
-    jw_put_str(w, "name", delta_text(field, "name"));
+    jw_put_str(w, "name", json_text(field, "name"));
     buf_clear(text);
     write_type_text(type, text);
     jw_put_str(w, "type_text", buf_view(text));
@@ -209,7 +208,7 @@ static void write_column(struct json_writer *w, const struct json *field,
     json_write(text, field);
     jw_put_str(w, "type_json", buf_view(text));
     write_type_name(w, type, text);
-    (void)json_as_bool(json_get(field, "nullable"), &is_nullable);
+    bool is_nullable = json_bool_or(field, "nullable", true);
     jw_put_bool(w, "nullable", is_nullable);
     jw_put_nonempty(w, "comment", comment);
     for (struct json_iter iter = json_iter(partitions); json_next(&iter, NULL, &one); at++)
@@ -235,10 +234,10 @@ status unity__write_info(struct unity_call *self, struct str name,
     jw_put_str(w, "table_id", log->uuid);
     jw_put_str(w, "data_source_format", STR("DELTA"));
     jw_put_str(w, "storage_location", log->location);
-    jw_put_i64(w, "created_at", delta_number(metadata, "createdTime", 0));
+    jw_put_i64(w, "created_at", json_i64_or(metadata, "createdTime", 0));
     jw_put_i64(w, "updated_at", log->updated_ms);
-    if (delta_text(metadata, "description").size > 0)
-        jw_put_str(w, "comment", delta_text(metadata, "description"));
+    if (json_text(metadata, "description").size > 0)
+        jw_put_str(w, "comment", json_text(metadata, "description"));
     write_properties(self, &log->state);
     jw_put_array(w, "columns");
     for (struct json_iter iter = json_iter(json_get(schema, "fields"));

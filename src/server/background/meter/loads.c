@@ -110,8 +110,7 @@ void loads_note(struct loads *loads, struct usage_resource table, struct load_co
 
 static uint64_t counter_of(const struct json *report, const char *name)
 {
-    uint64_t value = 0;
-    (void)json_as_u64(json_get(json_get(json_get(report, "metrics"), name), "value"), &value);
+    uint64_t value = json_u64_or(json_get(json_get(report, "metrics"), name), "value", 0);
     return u64_min(value, NUMBER_MAX);
 }
 

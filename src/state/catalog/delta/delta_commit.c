@@ -91,7 +91,7 @@ static status was_ratified(struct table_edit *edit, const struct delta_staged *c
     const struct json *row = NULL;
 
     TRY(rows__get(edit->context, &key, &row));
-    *out = commit->version == 0 || str_eq(delta_text(row, "file"), commit->name);
+    *out = commit->version == 0 || str_eq(json_text(row, "file"), commit->name);
     return OK;
 }
 
@@ -331,7 +331,7 @@ static status keep_name(struct table_edit *edit, const struct delta_staged *comm
         TRY_OUT(result, kv_next(cursor, context->diag, &old, &value, &is_old));
         if (is_old)
             TRY_OUT(result, rows__parse(context, value, &row));
-        is_old = delta_number(row, "at-ms", INT64_MAX) < catalog_now_ms(context) - NAMES_MS;
+        is_old = json_i64_or(row, "at-ms", INT64_MAX) < catalog_now_ms(context) - NAMES_MS;
         if (is_old)
             TRY_OUT(result, kv_delete(context->batch, old, context->diag));
     }
@@ -357,7 +357,7 @@ static status is_checkpoint_due(struct table_edit *edit, const struct delta_prep
         return OK;
     TRY(delta__snapshot(edit->context, edit->place->warehouse.id, edit->id,
                         edit->now.current_snapshot_id, &snapshot));
-    (void)str_to_i64(delta_text(json_get(snapshot, "summary"), "total-data-files"), &files);
+    (void)str_to_i64(json_text(json_get(snapshot, "summary"), "total-data-files"), &files);
     *out = versions >= i64_min(files / FILES_PER_VERSION, VERSIONS_MAX);
     return OK;
 }

@@ -30,7 +30,7 @@ static status read_state(struct catalog_context *context, uint32_t warehouse, ui
     *out = (struct delta_state){.version = -1};
     if (header->delta_mode == DELTA_BY_PATH) {
         TRY(delta__properties(context, warehouse, table, &json));
-        TRY(delta_parse(delta_text(json, DELTA_FOLLOWED), context->arena, context->diag, &json));
+        TRY(delta_parse(json_text(json, DELTA_FOLLOWED), context->arena, context->diag, &json));
         return delta_state_parse(json, context->arena, context->diag, out);
     }
     if (header->delta_versions == 0)
@@ -55,7 +55,7 @@ status delta__read_log(struct catalog_context *context, uint32_t warehouse, uint
     if (header->follows_hudi) {
         const struct json *properties = NULL;
         TRY(delta__properties(context, warehouse, table, &properties));
-        out->hudi_state = delta_text(properties, HUDI_FOLLOWED);
+        out->hudi_state = json_text(properties, HUDI_FOLLOWED);
     }
     return outbox__delta_commits(context, warehouse, table, &out->commits, &out->commit_count);
 }

@@ -95,7 +95,7 @@ static status check_retention(struct table_edit *edit)
         TRY(table__history_get(edit, PART_LOG, edit->log_cut, &row, &found));
     if (found)
         TRY(table__fragment(context, row, &entry));
-    if (delta_number(entry, "timestamp-ms", INT64_MAX) <= catalog_now_ms(context) - retention_ms)
+    if (json_i64_or(entry, "timestamp-ms", INT64_MAX) <= catalog_now_ms(context) - retention_ms)
         return OK;
     return FAIL(
         context->diag, ILLEGAL_ARGUMENT,
@@ -127,7 +127,7 @@ static status check_only_main(struct table_edit *edit)
         context->diag, ILLEGAL_ARGUMENT,
         "Cannot release the table: Delta's VACUUM would delete the files of the %.*s %.*s. "
         "Copy the rows that you need, and drop all refs except main with `tarn table drop-ref`",
-        STR_ARG(delta_text(ref, "type")), STR_ARG(str_cut(delta_text(ref, "name"), 200)));
+        STR_ARG(json_text(ref, "type")), STR_ARG(str_cut(json_text(ref, "name"), 200)));
 }
 
 status delta__check_edit(struct table_edit *edit)

@@ -24,7 +24,7 @@ static status changes_properties(struct table_edit *edit, bool *out)
     for (size_t i = 0; i < COUNTOF(names); i++) {
         struct str now = STR("");
         (void)table__property_get(edit, names[i], &now);
-        *out |= !str_eq(now, delta_text(before, names[i]));
+        *out |= !str_eq(now, json_text(before, names[i]));
     }
     return OK;
 }

@@ -27,12 +27,6 @@ struct difference {
     struct buf updates, requirements;
 };
 
-static int64_t number_of(const struct json *object, const char *key, int64_t otherwise)
-{
-    (void)json_as_i64(json_get(object, key), &otherwise);
-    return otherwise;
-}
-
 static bool is_same(const struct json *a, const struct json *b, const char *key)
 {
     a = json_get(a, key);
@@ -73,7 +67,7 @@ static int64_t id_of(const struct json *item, const char *key)
     struct str text;
 
     return json_as_str(json_get(item, key), &text) ? (int64_t)hash128(text, 0).low
-                                                   : number_of(item, key, -1);
+                                                   : json_i64_or(item, key, -1);
 }
 
 static status sort_items(struct catalog_context *context, const struct json *list, const char *key,
@@ -135,15 +129,15 @@ static bool same_snapshot(struct difference *self, const struct json *a, const s
 {
     static const char *const operation[] = {"operation", NULL};
     const struct json *summary = json_get(a, "summary"), *other = json_get(b, "summary");
-    int64_t parent = number_of(a, "parent-snapshot-id", -1);
-    int64_t first_row = number_of(a, "first-row-id", -1);
+    int64_t parent = json_i64_or(a, "parent-snapshot-id", -1);
+    int64_t first_row = json_i64_or(a, "first-row-id", -1);
 
     return is_same(a, b, "manifest-list") && is_same(a, b, "manifests") &&
            is_same(a, b, "timestamp-ms") && is_same(a, b, "schema-id") && is_same(a, b, "key-id") &&
-           number_of(a, "sequence-number", 0) == number_of(b, "sequence-number", 0) &&
-           number_of(b, "first-row-id", first_row) == first_row &&
-           number_of(b, "parent-snapshot-id",
-                     find(&self->snapshots, parent) == NULL ? parent : -1) == parent &&
+           json_i64_or(a, "sequence-number", 0) == json_i64_or(b, "sequence-number", 0) &&
+           json_i64_or(b, "first-row-id", first_row) == first_row &&
+           json_i64_or(b, "parent-snapshot-id",
+                       find(&self->snapshots, parent) == NULL ? parent : -1) == parent &&
            (json_get(summary, "operation") != NULL
                 ? json_is(other, JSON_OBJECT) && json_equal(summary, other)
                 : json_size(other) <= 1 ||
@@ -250,7 +244,7 @@ static void set_ref(struct difference *self, struct str name, const struct json 
         buf_str(&self->requirements, STR(",\"snapshot-id\":null}"));
     else
         buf_printf(&self->requirements, ",\"snapshot-id\":%" PRId64 "}",
-                   number_of(old, "snapshot-id", -1));
+                   json_i64_or(old, "snapshot-id", -1));
     buf_byte(&self->updates, ',');
     json_writer_init(&w, &self->updates);
     jw_object(&w);
@@ -268,22 +262,22 @@ static status change_refs(struct difference *self)
     static const char *const nothing[] = {NULL};
     const struct json *before = json_get(self->before, "refs");
     const struct json *after = json_get(self->after, "refs"), *ref;
-    int64_t current = number_of(self->after, "current-snapshot-id", -1);
+    int64_t current = json_i64_or(self->after, "current-snapshot-id", -1);
     struct str name;
 
-    if (number_of(json_get(after, "main"), "snapshot-id", current) != current)
+    if (json_i64_or(json_get(after, "main"), "snapshot-id", current) != current)
         return FAIL(self->context->diag, ILLEGAL_ARGUMENT,
                     "The metadata file's current-snapshot-id is not that of its branch main");
     for (struct json_iter iter = json_iter(after); json_next(&iter, &name, &ref);) {
         const struct json *old = json_get_str(before, name);
         if (old == NULL || !json_is(ref, JSON_OBJECT) || !json_equal_but(old, ref, nothing))
-            set_ref(self, name, old, ref, number_of(ref, "snapshot-id", -1));
+            set_ref(self, name, old, ref, json_i64_or(ref, "snapshot-id", -1));
     }
     for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &ref);)
         if (json_get_str(after, name) == NULL && !str_is(name, "main"))
             set_ref(self, name, ref, NULL, -1);
     if (json_get(after, "main") == NULL &&
-        current != number_of(self->before, "current-snapshot-id", -1))
+        current != json_i64_or(self->before, "current-snapshot-id", -1))
         set_ref(self, STR("main"), json_get(before, "main"), NULL, current);
     return OK;
 }
@@ -295,7 +289,7 @@ static bool next_entry(const struct difference *self, struct json_iter *iter,
                        const struct json **out)
 {
     while (json_next(iter, NULL, out))
-        if (find(&self->snapshots, number_of(*out, "snapshot-id", -1)) != NULL)
+        if (find(&self->snapshots, json_i64_or(*out, "snapshot-id", -1)) != NULL)
             return true;
     return false;
 }
@@ -305,7 +299,7 @@ static status change_log(struct difference *self, struct catalog_hive *hive, boo
 {
     const struct json *all = json_get(self->after, "snapshot-log"), *entry;
     struct json_iter before = json_iter(json_get(self->before, "snapshot-log"));
-    int64_t current = number_of(self->after, "current-snapshot-id", -1);
+    int64_t current = json_i64_or(self->after, "current-snapshot-id", -1);
     size_t count = 0, kept = 0;
 
     hive->log = ARENA_ARRAY(self->context->arena, const struct json *, json_size(all) + 1);
@@ -319,13 +313,13 @@ static status change_log(struct difference *self, struct catalog_hive *hive, boo
                              !is_same(entry, hive->log[kept], "timestamp-ms");
     if (!removes &&
         (hive->replaces_log ||
-         (count > kept && current == number_of(self->before, "current-snapshot-id", -1))))
+         (count > kept && current == json_i64_or(self->before, "current-snapshot-id", -1))))
         buf_str(&self->updates, STR(",{\"action\":\"remove-snapshots\",\"snapshot-ids\":[]}"));
     kept = hive->replaces_log ? 0 : kept;
     hive->log += kept;
     hive->log_count = count - kept;
     if (count > kept && current != -1 &&
-        number_of(hive->log[hive->log_count - 1], "snapshot-id", -1) != current)
+        json_i64_or(hive->log[hive->log_count - 1], "snapshot-id", -1) != current)
         return FAIL(self->context->diag, ILLEGAL_ARGUMENT,
                     "The snapshot-log of the metadata file does not end with its current snapshot");
     return OK;
@@ -417,7 +411,7 @@ static const struct json *current_version(const struct json *view)
 
     for (struct json_iter iter = json_iter(json_get(view, "versions"));
          json_next(&iter, NULL, &version);)
-        if (number_of(version, "version-id", -1) == number_of(view, "current-version-id", -1))
+        if (json_i64_or(version, "version-id", -1) == json_i64_or(view, "current-version-id", -1))
             return version;
     return NULL;
 }

@@ -11,20 +11,6 @@
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"
 
-static int64_t number_of(const struct json *object, const char *key, int64_t otherwise)
-{
-    (void)json_as_i64(json_get(object, key), &otherwise);
-    return otherwise;
-}
-
-static struct str text_of(const struct json *object, const char *key)
-{
-    struct str text = {"", 0};
-
-    (void)json_as_str(json_get(object, key), &text);
-    return text;
-}
-
 /* --- a commit --- */
 
 status hive__begin(struct table_edit *edit)
@@ -57,7 +43,7 @@ static status check_numbers(struct table_edit *edit, const struct json *file)
                    {"next-row-id", now->next_row_id}};
 
     for (size_t i = 0; i < COUNTOF(numbers); i++) {
-        int64_t said = number_of(file, numbers[i].name, numbers[i].value);
+        int64_t said = json_i64_or(file, numbers[i].name, numbers[i].value);
         if (said != numbers[i].value)
             return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
                         "The metadata file has the %s %lld, but its changes lead to %lld",
@@ -98,8 +84,8 @@ static status take_log(struct table_edit *edit, const struct catalog_hive *hive)
     for (size_t i = 0; i < hive->log_count; i++) {
         struct table_snapshot_index index;
         bool found = false;
-        edit->log[i] = (struct table_log_entry){number_of(hive->log[i], "timestamp-ms", 0),
-                                                number_of(hive->log[i], "snapshot-id", -1)};
+        edit->log[i] = (struct table_log_entry){json_i64_or(hive->log[i], "timestamp-ms", 0),
+                                                json_i64_or(hive->log[i], "snapshot-id", -1)};
         TRY(table__index_get(edit, edit->log[i].snapshot_id, &index, &found));
         if (!found || edit->log[i].timestamp_ms < 0 ||
             edit->log[i].timestamp_ms > catalog_now_ms(edit->context) + 86400000)
@@ -144,20 +130,20 @@ status catalog_hive_summarize(struct catalog_context *context,
 
     TRY(get_row(context, table, PART_HEADER, -1, &header));
     if (table->object == CATALOG_HIVE_VIEW)
-        TRY(get_row(context, table, PART_VIEW_VERSION, number_of(header, "current-version-id", 0),
+        TRY(get_row(context, table, PART_VIEW_VERSION, json_i64_or(header, "current-version-id", 0),
                     &version));
-    int64_t mode = number_of(header, "delta-mode", DELTA_OFF);
+    int64_t mode = json_i64_or(header, "delta-mode", DELTA_OFF);
     *out = (struct catalog_hive_summary){
-        text_of(header, "location"), text_of(header, "metadata-location"),
-        text_of(json_at(json_get(version, "representations"), 0), "sql"),
-        .has_delta_log = mode == DELTA_BY_PATH || number_of(header, "delta-versions", 0) > 0,
+        json_text(header, "location"), json_text(header, "metadata-location"),
+        json_text(json_at(json_get(version, "representations"), 0), "sql"),
+        .has_delta_log = mode == DELTA_BY_PATH || json_i64_or(header, "delta-versions", 0) > 0,
         .is_followed = mode == DELTA_BY_PATH};
     TRY(get_row(context, table, PART_SCHEMA,
-                number_of(header, "current-schema-id", number_of(version, "schema-id", 0)),
+                json_i64_or(header, "current-schema-id", json_i64_or(version, "schema-id", 0)),
                 &out->schema));
     TRY(get_row(context, table, PART_PROPERTIES, -1, &out->properties));
     struct key key =
-        key_outbox(table->warehouse, table->id, (uint64_t)number_of(header, "version", 0));
+        key_outbox(table->warehouse, table->id, (uint64_t)json_i64_or(header, "version", 0));
     return kv_get(context->view, key_str(&key), context->diag, &row, &out->is_in_outbox);
 }
 
@@ -176,7 +162,7 @@ status catalog_hive_had_file(struct catalog_context *context,
         TRY_OUT(result, kv_next(cursor, context->diag, &key, &row, &found));
         if (found)
             TRY_OUT(result, rows__parse(context, row, &entry));
-        *out = found && str_eq(text_of(entry, "metadata-file"), file);
+        *out = found && str_eq(json_text(entry, "metadata-file"), file);
     }
 out:
     kv_close(cursor);

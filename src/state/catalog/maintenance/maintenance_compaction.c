@@ -59,8 +59,7 @@ static struct figures figures_of(const struct check *check)
     made.has_size = maintenance__number(check->summary, "total-files-size", &made.bytes);
     (void)json_as_u64(json_get(check->snapshot, "sequence-number"), &made.moment.sequence_number);
     (void)json_as_u64(json_get(check->snapshot, "timestamp-ms"), &made.moment.ms);
-    struct str layout = STR("");
-    (void)json_as_str(json_get(check->properties, "write.layout"), &layout);
+    struct str layout = json_text(check->properties, "write.layout");
     made.is_for_gpu = str_eq_nocase(layout, STR("gpu"));
     return made;
 }

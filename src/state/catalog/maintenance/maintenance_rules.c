@@ -211,8 +211,7 @@ static void check_daily(struct check *check, enum maintenance_kind kind, const c
 static void check_age(struct check *check)
 {
     struct maintenance_marks *marks = &check->out->marks;
-    struct str field = STR("");
-    (void)json_as_str(json_get(check->properties, "storage-tier.field"), &field);
+    struct str field = json_text(check->properties, "storage-tier.field");
     check_daily(check, MAINTENANCE_ROWS, "data-expire.enabled",
                 property_flag(check->properties, "data-expire.enabled", false), &marks->rows_ms);
     check_daily(check, MAINTENANCE_TIERS, "storage-tier.field", field.size > 0, &marks->tiers_ms);

@@ -43,9 +43,8 @@ out:
 
 static uint64_t number_of(const struct json *snapshot, const char *name)
 {
-    struct str text = STR("");
     uint64_t value = 0;
-    (void)json_as_str(json_get(json_get(snapshot, "summary"), name), &text);
+    struct str text = json_text(json_get(snapshot, "summary"), name);
     return str_to_u64(text, &value) ? value : 0;
 }
 
@@ -65,8 +64,7 @@ status maintenance__news(const struct catalog_scan_table *table, struct diag *di
     TRY(catalog_scan_snapshot(table, id, diag, &snapshot));
     out->rows = number_of(snapshot, "total-records");
     for (int i = 0; i < LOOK_BACK && id != then && snapshot != NULL; i++) {
-        struct str operation = STR("");
-        (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &operation);
+        struct str operation = json_text(json_get(snapshot, "summary"), "operation");
         if (!str_is(operation, "replace"))
             out->new_rows += number_of(snapshot, "added-records");
         out->only_added &= str_is(operation, "replace") || str_is(operation, "append");

@@ -199,12 +199,11 @@ static status keep_for_delta(struct choice *choice, struct arena *arena, struct 
                              const struct json *row, struct catalog_expiry *out)
 {
     struct kept_snapshot *replaced = find_snapshot(choice, choice->logged);
-    int64_t at_ms = 0;
 
     (void)arena;
     (void)key;
     (void)out;
-    (void)json_as_i64(json_get(row, "timestamp-ms"), &at_ms);
+    int64_t at_ms = json_i64_or(row, "timestamp-ms", 0);
     if (replaced != NULL && at_ms > catalog_now_ms(choice->context) - choice->retention.delta_ms)
         replaced->stays = true;
     return json_need_i64(row, "snapshot-id", "a log entry", choice->context->diag, &choice->logged);

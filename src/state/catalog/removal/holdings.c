@@ -96,8 +96,7 @@ static status each_row(struct catalog_context *context, struct kv_cursor *cursor
 static status copy_member(struct catalog_context *context, const struct json *row, const char *key,
                           struct str *out)
 {
-    struct str text = STR("");
-    (void)json_as_str(json_get(row, key), &text);
+    struct str text = json_text(row, key);
     *out = arena_copy(context->arena, text);
     return out->data != NULL ? OK : FAIL(context->diag, NOMEM, "no memory for a table's snapshots");
 }

@@ -58,8 +58,7 @@ static bool creates_something(const struct json *change, struct str branch)
     struct json_iter iter = json_iter(json_get(change, "requirements"));
     const struct json *requirement;
     while (json_next(&iter, NULL, &requirement)) {
-        int64_t id = TABLE_NO_SNAPSHOT;
-        (void)json_as_i64(json_get(requirement, "snapshot-id"), &id);
+        int64_t id = json_i64_or(requirement, "snapshot-id", TABLE_NO_SNAPSHOT);
         if (member_is(requirement, "type", "assert-create") ||
             (is_about(requirement, branch) && id == TABLE_NO_SNAPSHOT && !str_is(branch, "main")))
             return true;
@@ -335,10 +334,8 @@ static void write_snapshot(const struct catalog_append *append, struct str manif
                                            "first-row-id",
                                            "added-rows",
                                            NULL};
-    int64_t time_ms = 0;
-    int64_t parent_ms = 0;
-    (void)json_as_i64(json_get(append->snapshot, "timestamp-ms"), &time_ms);
-    (void)json_as_i64(json_get(append->parent, "timestamp-ms"), &parent_ms);
+    int64_t time_ms = json_i64_or(append->snapshot, "timestamp-ms", 0);
+    int64_t parent_ms = json_i64_or(append->parent, "timestamp-ms", 0);
     jw_object(writer);
     (void)jw_members(writer, append->snapshot, replaced);
     if (append->has_parent)

@@ -19,8 +19,7 @@ static status fail_create_requirements(struct catalog_context *context,
     const struct json *requirement;
     buf_init(&names, context->arena, 400);
     while (json_next(&iter, NULL, &requirement)) {
-        struct str type = STR("?");
-        (void)json_as_str(json_get(requirement, "type"), &type);
+        struct str type = json_str_or(requirement, "type", STR("?"));
         buf_str(&names, names.size == 0 ? STR("") : STR(", "));
         buf_str(&names, type);
     }

@@ -30,7 +30,6 @@ status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse,
     struct key key = key_part(warehouse, KEY_TABLE, table, PART_SNAPSHOT_ID);
     struct catalog_snapshot snapshot = {.parent = CATALOG_NO_SNAPSHOT};
     const struct json *json = NULL;
-    struct str operation = {"", 0};
     struct str row;
     key_i64(&key, id);
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, out_found));
@@ -44,7 +43,7 @@ status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse,
         return FAIL(context->diag, CORRUPT, "the row of a snapshot is missing");
     TRY(table__fragment(context, row, &json));
     (void)json_as_i64(json_get(json, "parent-snapshot-id"), &snapshot.parent);
-    (void)json_as_str(json_get(json_get(json, "summary"), "operation"), &operation);
+    struct str operation = json_text(json_get(json, "summary"), "operation");
     snapshot.is_replace = str_is(operation, "replace");
     *out = snapshot;
     return OK;

@@ -99,7 +99,7 @@ status table__protection_inherit(struct table_edit *edit, const struct json *rep
     TRY(table__properties(edit, &properties));
     for (const struct protection *each = protections; each < protections + COUNTOF(protections);
          each++) {
-        struct str before = delta_text(replaced, each->name), now = STR("");
+        struct str before = json_text(replaced, each->name), now = STR("");
         (void)table__property_get(edit, each->name, &now);
         if (before.size == 0 || (is_marked && strcmp(each->name, GC) == 0))
             continue;

@@ -168,8 +168,7 @@ static status read_parent(struct table_edit *edit, const struct json *snapshot,
 static status refuse(const struct comparison *both, const struct sink *sink, enum verdict verdict,
                      const struct json *ancestor)
 {
-    int64_t id = 0;
-    (void)json_as_i64(json_get(ancestor, "snapshot-id"), &id);
+    int64_t id = json_i64_or(ancestor, "snapshot-id", 0);
     return FAIL(both->edit->context->diag, COMMIT_FAILED,
                 "Nothing was written: %s %s. The commit has %.*s=%.*s, and snapshot %" PRId64
                 " has %.*s. %s. The table property " TABLE_SINKS_PROPERTY

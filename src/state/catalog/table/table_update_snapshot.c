@@ -265,8 +265,7 @@ static status check_parent(struct table_edit *edit, const struct snapshot_fields
  * such commits anyway. */
 static status may_take_files(struct table_edit *edit, const struct json *snapshot, bool *out)
 {
-    struct str operation = STR("");
-    (void)json_as_str(json_get(json_get(snapshot, "summary"), "operation"), &operation);
+    struct str operation = json_text(json_get(snapshot, "summary"), "operation");
     *out = false;
     if (edit->context->screen == NULL || edit->delta != NULL || table__is_followed(&edit->now) ||
         str_is(operation, "replace") || str_is(operation, "delete"))
@@ -281,12 +280,11 @@ static status choose_delete_checks(struct table_edit *edit, int64_t parent, stru
     const struct catalog_screen *screen = edit->context->screen;
     struct table_properties *properties;
     struct table_snapshot_index index;
-    struct str text = STR("");
     bool found = false;
     if (screen == NULL || (edit->now.format_version < 3 && !screen->is_from_duckdb) ||
         screen->trusts_deletes || edit->delta != NULL || table__is_followed(&edit->now))
         return OK;
-    (void)json_as_str(json_get(json_get(added->child, "summary"), "operation"), &text);
+    struct str text = json_text(json_get(added->child, "summary"), "operation");
     if (str_is(text, "append") || parent == TABLE_NO_SNAPSHOT)
         return OK;
     added->checks_vectors = edit->now.format_version >= 3;
@@ -405,11 +403,10 @@ static status check_policy(struct table_edit *edit, size_t first)
         const struct json *snapshot = NULL;
         struct str row;
         bool found = false;
-        int64_t ms = 0;
         TRY(table__history_get(edit, PART_SNAPSHOT, edit->removed[i], &row, &found));
         if (found)
             TRY(table__fragment(context, row, &snapshot));
-        (void)json_as_i64(json_get(snapshot, "timestamp-ms"), &ms);
+        int64_t ms = json_i64_or(snapshot, "timestamp-ms", 0);
         newest_ms = i64_max(newest_ms, ms);
     }
     return retention_check_removal(&retention, (uint64_t)newest_ms, edit->now.snapshot_count,

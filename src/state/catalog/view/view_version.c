@@ -110,8 +110,7 @@ status view__version_check_new(const struct json *version, struct diag *diag)
                         "Invalid view version: more than %d representations",
                         VIEW_REPRESENTATIONS_MAX);
         if (!dialect_of(item, &dialect)) {
-            struct str type = STR("");
-            (void)json_as_str(json_get(item, "type"), &type);
+            struct str type = json_text(item, "type");
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         "Found unsupported types in view representations: [%.*s]", STR_ARG(type));
         }

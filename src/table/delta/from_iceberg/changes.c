@@ -258,7 +258,7 @@ static status read_side(struct delta_job *job, const struct json *snapshot, stru
 {
     TRY(delta_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
                                         &out->lines, &out->count),
-                    delta_text(snapshot, "manifest-list"), job->diag));
+                    json_text(snapshot, "manifest-list"), job->diag));
     out->is_own = ARENA_ARRAY(job->arena, bool, out->count + 1);
     return out->is_own != NULL ? OK : delta_exhausted(job->diag);
 }
@@ -283,10 +283,9 @@ static status compare_deletes(struct targets *targets, const struct side *before
                               const struct side *after)
 {
     struct delta_job *job = targets->job;
-    int64_t parent =
-        delta_number(table_current_json(job->request->table), "parent-snapshot-id", -1);
+    int64_t parent = json_i64_or(table_current_json(job->request->table), "parent-snapshot-id", -1);
     /* A file that comes back by a rollback may have deletes that never went. */
-    bool collects = parent != delta_number(job->request->snapshot, "snapshot-id", -1);
+    bool collects = parent != json_i64_or(job->request->snapshot, "snapshot-id", -1);
     TRY(each_own(job, before, MANIFEST_DELETES, note_old_deletes, targets));
     targets->is_new = true;
     TRY(each_own(job, after, MANIFEST_DELETES, mark_new_deletes, targets));

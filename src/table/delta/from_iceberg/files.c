@@ -95,13 +95,13 @@ static status write_loose_stats(struct delta_job *job, const struct delta_action
     const struct json *stats = NULL;
     struct json_writer w;
     limits.keeps_reals = true;
-    if (!is_ok(json_parse(add->arena, delta_text(add->body, "stats"), &limits, NULL, &stats)))
+    if (!is_ok(json_parse(add->arena, json_text(add->body, "stats"), &limits, NULL, &stats)))
         stats = NULL;
-    int64_t rows = delta_number(stats, "numRecords", -1);
+    int64_t rows = json_i64_or(stats, "numRecords", -1);
     if (rows < 0) {
         struct delta_footer footer = {
             delta_location_of_key(job->store->location, add->key, add->arena),
-            (uint64_t)delta_number(add->body, "size", 0)};
+            (uint64_t)json_i64_or(add->body, "size", 0)};
         TRY(footer.location.data == NULL
                 ? delta_exhausted(job->diag)
                 : delta_footer_read(job->store, &job->columns, &footer, add->arena, job->diag));
@@ -240,7 +240,7 @@ static bool moves_tracked_rows(const struct delta_job *job)
 static status check_row_ids(const struct delta_job *job, const struct delta_footer *footer,
                             struct diag *diag)
 {
-    struct str name = delta_text(delta_configuration(&job->state), DELTA_ROW_ID_COLUMN);
+    struct str name = json_text(delta_configuration(&job->state), DELTA_ROW_ID_COLUMN);
     for (size_t i = 0; i < footer->root.child_count; i++)
         if (str_eq(footer->root.children[i].name, name))
             return OK;
@@ -381,7 +381,7 @@ static bool has_aliases(const struct delta_column *parent)
     for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry); at++) {
         const struct json *names = json_get(entry, "names");
         const struct delta_column *column =
-            delta_child_with_id(parent, (int32_t)delta_number(entry, "field-id", 0), at);
+            delta_child_with_id(parent, (int32_t)json_i64_or(entry, "field-id", 0), at);
         struct str name = STR("");
         (void)json_as_str(json_at(names, 0), &name);
         if (column != NULL && parent->type.kind == SCHEMA_STRUCT &&

@@ -23,15 +23,15 @@ static bool is_own(const struct delta_state *state, struct str uuid)
 {
     const struct json *configuration = delta_configuration(state);
     return (delta_features_of(state->protocol) & guards) != 0 &&
-           (str_eq(delta_text(configuration, DELTA_TABLE_ID), uuid) ||
-            str_eq(delta_text(configuration, DELTA_OWNER_ID), uuid));
+           (str_eq(json_text(configuration, DELTA_TABLE_ID), uuid) ||
+            str_eq(json_text(configuration, DELTA_OWNER_ID), uuid));
 }
 
 static status take_time(void *context, const struct delta_action *info, struct diag *diag)
 {
     struct delta_state *state = context;
     (void)diag;
-    state->timestamp_ms = i64_min(delta_number(info->body, "inCommitTimestamp", 0), INT64_MAX / 2);
+    state->timestamp_ms = i64_min(json_i64_or(info->body, "inCommitTimestamp", 0), INT64_MAX / 2);
     return (status){STATUS_CANCELLED};
 }
 
@@ -107,8 +107,8 @@ static status check_same_columns(struct delta_job *job, const struct delta_state
                                  const struct delta_state *newest)
 {
     const struct json *read = NULL, *logged = NULL;
-    TRY(delta_parse(delta_text(known->metadata, "schemaString"), job->arena, job->diag, &read));
-    TRY(delta_parse(delta_text(newest->metadata, "schemaString"), job->arena, job->diag, &logged));
+    TRY(delta_parse(json_text(known->metadata, "schemaString"), job->arena, job->diag, &read));
+    TRY(delta_parse(json_text(newest->metadata, "schemaString"), job->arena, job->diag, &logged));
     if (json_equal(read, logged))
         return OK;
     return FAIL(
@@ -130,8 +130,7 @@ static status check_adoption(struct delta_job *job, const struct delta_state *ne
                     "Try again; if the task follow-delta-log is parked, `tarn job tasks` says why",
                     newest->version);
     TRY(delta_follow_is_replaced(job->store, known, job->arena, job->diag, &is_replaced));
-    if (is_replaced ||
-        !str_eq(delta_text(newest->metadata, "id"), delta_text(known->metadata, "id")))
+    if (is_replaced || !str_eq(json_text(newest->metadata, "id"), json_text(known->metadata, "id")))
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "version %" PRId64 " of the Delta log was replaced after tarn had read it. Try "
                     "again when the table has followed it, or register its _delta_log with "
@@ -165,14 +164,14 @@ static const char *operation_of(const struct delta_job *job)
 {
     const struct delta_request *request = job->request;
     const struct table_snapshot *current = request->table->current;
-    int64_t before = delta_number(request->snapshot, "snapshot-id", -1);
+    int64_t before = json_i64_or(request->snapshot, "snapshot-id", -1);
     if (request->state.version < 0)
         return "CONVERT";
     if (current == NULL ? before == -1 : current->id == before)
         return schema_same(request->schema, request->table->schema) ? "SET TBLPROPERTIES"
                                                                     : "CHANGE COLUMN";
     if (current != NULL &&
-        current->sequence_number < delta_number(request->snapshot, "sequence-number", 0))
+        current->sequence_number < json_i64_or(request->snapshot, "sequence-number", 0))
         return "RESTORE";
     if (current == NULL || current->parent_id != before)
         return "WRITE";
@@ -215,7 +214,7 @@ static status write_change(struct delta_job *job)
     TRY(delta__define_table(job));
     bool is_same =
         request->state.version >= 0 &&
-        (current == NULL ? -1 : current->id) == delta_number(request->snapshot, "snapshot-id", -1);
+        (current == NULL ? -1 : current->id) == json_i64_or(request->snapshot, "snapshot-id", -1);
     if (is_same && job->schema_defect.size == 0)
         return OK;
     TRY(delta__find_changes(job));

@@ -76,11 +76,11 @@ static status write_type(struct delta_job *job, int64_t id, const struct json *t
     if (field->type != SCHEMA_LIST && field->type != SCHEMA_MAP)
         return write_leaf(job, field, old, out);
     bool is_map = field->type == SCHEMA_MAP;
-    int64_t last = delta_number(type, is_map ? "value-id" : "element-id", 0);
+    int64_t last = json_i64_or(type, is_map ? "value-id" : "element-id", 0);
     buf_str(out, is_map ? STR("{\"type\":\"map\",\"keyType\":")
                         : STR("{\"type\":\"array\",\"elementType\":"));
     if (is_map) {
-        TRY(write_type(job, delta_number(type, "key-id", 0), json_get(type, "key"), inner, out));
+        TRY(write_type(job, json_i64_or(type, "key-id", 0), json_get(type, "key"), inner, out));
         buf_str(out, STR(",\"valueType\":"));
     }
     TRY(write_type(job, last, json_get(type, is_map ? "value" : "element"),
@@ -94,7 +94,7 @@ static status write_field(struct delta_job *job, const struct json *json,
                           const struct delta_column *old, struct buf *out)
 {
     static const char *const comment[] = {"comment", NULL};
-    int64_t id = delta_number(json, "id", 0);
+    int64_t id = json_i64_or(json, "id", 0);
     const struct schema_field *field = schema_field_by_id(job->request->table->schema, (int32_t)id);
     struct json_writer w;
     if (!json_is_null(json_get(json, "initial-default")))
@@ -108,8 +108,8 @@ static status write_field(struct delta_job *job, const struct json *json,
     json_writer_init(&w, out);
     jw_object(&w);
     (void)jw_members(&w, old == NULL ? NULL : old->metadata, comment);
-    if (delta_text(json, "doc").size > 0)
-        jw_put_str(&w, "comment", delta_text(json, "doc"));
+    if (json_text(json, "doc").size > 0)
+        jw_put_str(&w, "comment", json_text(json, "doc"));
     jw_end(&w);
     buf_byte(out, '}');
     return OK;
@@ -125,7 +125,7 @@ static status write_fields(struct delta_job *job, const struct json *type,
         return delta_exhausted(job->diag);
     buf_str(out, STR("{\"type\":\"struct\",\"fields\":["));
     for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &json); count++) {
-        names[count] = delta_text(json, "name");
+        names[count] = json_text(json, "name");
         for (size_t i = 0; i < count; i++)
             if (str_eq_nocase(names[i], names[count]))
                 return FAIL(job->diag, ILLEGAL_ARGUMENT,

@@ -43,7 +43,7 @@ static status read_actions(struct commit *commit, unsigned kinds,
 /* C1 */
 static void doubt(struct commit *commit, const struct delta_action *add, bool changes_data)
 {
-    int64_t written_ms = delta_number(add->body, "modificationTime", 0);
+    int64_t written_ms = json_i64_or(add->body, "modificationTime", 0);
     int64_t last_ms = commit->before.timestamp_ms;
     int64_t *from = &commit->changes.doubted_from;
     if (!changes_data && commit->changes.removed_count == 0 && written_ms <= last_ms)
@@ -62,16 +62,16 @@ static status note_action(void *context, const struct delta_action *action, stru
     delta_note_info(action, &commit->info);
     if (!is_add && action->kind != DELTA_REMOVE)
         return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
-    if (commit->draft->is_checked && !delta_key_is_inside(delta_text(action->body, "path")))
+    if (commit->draft->is_checked && !delta_key_is_inside(json_text(action->body, "path")))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the path %.*s is absolute, and some readers would take it for another file",
-                    STR_ARG(str_cut(delta_text(action->body, "path"), 300)));
+                    STR_ARG(str_cut(json_text(action->body, "path"), 300)));
     if (commit->draft->is_checked)
         TRY(is_add ? delta_spelling_check_add(action, diag)
                    : delta_spellings_note(&commit->spellings, action, diag));
     TRY(id_set_add(&commit->changes.paths, delta_key_id(action->key), diag, (void *)&change, NULL));
     (void)json_as_bool(json_get(action->body, "dataChange"), &changes_data);
-    int64_t rows = delta_number(action->vector, "cardinality", 0);
+    int64_t rows = json_i64_or(action->vector, "cardinality", 0);
     bool is_revised = change->is_added || change->is_removed;
     commit->changes_data |= changes_data;
     commit->is_unclear |= (is_add ? change->is_added : change->is_removed) ||

@@ -80,7 +80,7 @@ static status write_history(const struct delta_draft *draft, struct buf *out)
     buf_printf(out, ",\"snapshots\":%.*s,\"snapshot-log\":[", STR_ARG(buf_view(&list)));
     for (struct json_iter iter = json_iter(snapshots); json_next(&iter, NULL, &one); comma = ",")
         buf_printf(out, "%s{\"timestamp-ms\":%" PRId64 ",\"snapshot-id\":%" PRId64 "}", comma,
-                   delta_number(one, "timestamp-ms", 0), delta_number(one, "snapshot-id", 0));
+                   json_i64_or(one, "timestamp-ms", 0), json_i64_or(one, "snapshot-id", 0));
     buf_byte(out, ']');
     return OK;
 }

@@ -216,8 +216,8 @@ status delta__define(struct delta_draft *draft, const struct delta_state *before
         delta_columns_bind(&draft->columns, &binding, draft->arena->allocator, draft->diag);
     draft->has_other_ids = binding.has_other_ids;
     TRY(bound);
-    if (!str_eq(delta_text(state->metadata, "schemaString"),
-                delta_text(before->metadata, "schemaString")) ||
+    if (!str_eq(json_text(state->metadata, "schemaString"),
+                json_text(before->metadata, "schemaString")) ||
         (!is_opened && old.is_mapped != draft->columns.is_mapped))
         TRY(define_schema(draft, out_is_new));
     table->last_column_id = binding.last_column_id;
@@ -280,7 +280,7 @@ void delta_note_info(const struct delta_action *action, struct delta_commit_info
     info->definition_count += action->kind == DELTA_PROTOCOL || action->kind == DELTA_METADATA;
     if (action->kind != DELTA_COMMIT_INFO)
         return;
-    int64_t own = delta_number(action->body, "inCommitTimestamp", 0);
-    info->timestamp_ms = i64_max(own > 0 ? own : delta_number(action->body, "timestamp", 0), 0);
+    int64_t own = json_i64_or(action->body, "inCommitTimestamp", 0);
+    info->timestamp_ms = i64_max(own > 0 ? own : json_i64_or(action->body, "timestamp", 0), 0);
     info->in_commit_ms = action->number == 0 ? own : 0;
 }

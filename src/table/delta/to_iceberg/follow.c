@@ -69,7 +69,7 @@ static status check_writers(const struct delta_state *state, struct str uuid, st
 {
     uint64_t features = delta_features_of(state->protocol);
     if ((features & DELTA_HAS(MANAGED)) != 0 &&
-        !str_eq(delta_text(delta_configuration(state), DELTA_TABLE_ID), uuid))
+        !str_eq(json_text(delta_configuration(state), DELTA_TABLE_ID), uuid))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the Delta table has the feature catalogManaged: only its catalog knows its "
                     "newest version. Release it there first");

@@ -172,10 +172,10 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
 {
     struct delta_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[snapshot->file_count];
-    TRY(describe(snapshot, add->key, delta_number(add->body, "size", 0),
+    TRY(describe(snapshot, add->key, json_i64_or(add->body, "size", 0),
                  json_get(add->body, "partitionValues")));
     one->is_known = known != NULL;
-    one->has_old_times = delta_stats_have_old_times(delta_text(add->body, "stats"));
+    one->has_old_times = delta_stats_have_old_times(json_text(add->body, "stats"));
     if (known != NULL && !is_in_partition(known, &one->file))
         return FAIL(draft->diag, UNPROCESSABLE,
                     "the commit moves the file %.*s to another partition",

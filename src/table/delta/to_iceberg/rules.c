@@ -28,7 +28,7 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "a managed table needs the features catalogManaged and inCommitTimestamp, and "
                     "delta.enableInCommitTimestamps=true. To give it up: tarn table release");
-    if (!str_eq_nocase(delta_text(delta_configuration(state), DELTA_TABLE_ID), draft->table.uuid))
+    if (!str_eq_nocase(json_text(delta_configuration(state), DELTA_TABLE_ID), draft->table.uuid))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the setting " DELTA_TABLE_ID " must be %.*s",
                     STR_ARG(draft->table.uuid));
     if (info->in_commit_ms <= 0)

@@ -14,7 +14,7 @@ status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *
     const struct json *parent = table_current_json(&draft->table);
     int64_t at_ms = draft->state.timestamp_ms > 0 ? draft->state.timestamp_ms : INT64_MAX;
     /* DuckDB finds the current snapshot by its time. */
-    at_ms = i64_max(i64_min(at_ms, store->now_ms), delta_number(parent, "timestamp-ms", 0) + 1);
+    at_ms = i64_max(i64_min(at_ms, store->now_ms), json_i64_or(parent, "timestamp-ms", 0) + 1);
     const struct snapshot_base base = {.metadata = &draft->table,
                                        .parent = parent,
                                        .snapshot_id = (int64_t)(prng_u64(&store->prng) >> 1 | 1),
@@ -107,7 +107,7 @@ status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_ent
 static int64_t total_of(const struct json *parent, const char *name)
 {
     int64_t total = 0;
-    (void)str_to_i64(delta_text(json_get(parent, "summary"), name), &total);
+    (void)str_to_i64(json_text(json_get(parent, "summary"), name), &total);
     return i64_max(total, 0);
 }
 
@@ -135,9 +135,9 @@ static status make_current(struct delta_snapshot *snapshot, struct str text)
     current->id = snapshot->writer.base.snapshot_id;
     table->current = current;
     table->last_sequence_number = snapshot->writer.sequence_number;
-    table->last_updated_ms = delta_number(current->json, "timestamp-ms", 0);
+    table->last_updated_ms = json_i64_or(current->json, "timestamp-ms", 0);
     if (table->format_version >= 3)
-        table->next_row_id += delta_number(current->json, "added-rows", 0);
+        table->next_row_id += json_i64_or(current->json, "added-rows", 0);
     buf_printf(&draft->snapshots, ",%.*s", STR_ARG(text));
     buf_printf(&draft->updates, ",{\"action\":\"add-snapshot\",\"snapshot\":%.*s},", STR_ARG(text));
     json_writer_init(&w, &draft->updates);

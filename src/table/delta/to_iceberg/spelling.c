@@ -17,7 +17,7 @@ void delta_spellings_deinit(struct delta_spellings *self)
 status delta_spellings_note(struct delta_spellings *self, const struct delta_action *remove,
                             struct diag *diag)
 {
-    struct str path = delta_text(remove->body, "path");
+    struct str path = json_text(remove->body, "path");
     uint64_t *spelling;
     TRY(id_set_add(&self->paths, delta_key_id(remove->key), diag, (void *)&spelling, NULL));
     *spelling = hash128(path, 0).low;
@@ -34,7 +34,7 @@ static status compare(void *context, const struct delta_action *add, struct diag
 {
     struct delta_spellings *self = context;
     const uint64_t *spelling = id_set_find(&self->paths, delta_key_id(add->key));
-    struct str path = delta_text(add->body, "path");
+    struct str path = json_text(add->body, "path");
     if (*spelling != hash128(path, 0).low)
         return FAIL(
             diag, ILLEGAL_ARGUMENT,
@@ -61,7 +61,7 @@ status delta_spellings_check(struct delta_spellings *self, struct delta_store *s
 
 status delta_spelling_check_add(const struct delta_action *add, struct diag *diag)
 {
-    struct str path = delta_text(add->body, "path");
+    struct str path = json_text(add->body, "path");
     if (!delta_path_is_overspelled(path) || !delta_path_is_plain(add->key))
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
@@ -72,7 +72,7 @@ status delta_spelling_check_add(const struct delta_action *add, struct diag *dia
 
 status delta_spelling_check_released(const struct delta_action *add, struct diag *diag)
 {
-    struct str path = delta_text(add->body, "path");
+    struct str path = json_text(add->body, "path");
     if (!delta_path_is_overspelled(path))
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
