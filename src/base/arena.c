@@ -128,6 +128,12 @@ void *arena_zalloc(struct arena *arena, size_t size)
     return memory;
 }
 
+void *arena_zalloc_items(struct arena *arena, size_t item_bytes, size_t count)
+{
+    size_t bytes = 0;
+    return __builtin_mul_overflow(item_bytes, count, &bytes) ? NULL : arena_zalloc(arena, bytes);
+}
+
 struct str arena_copy(struct arena *arena, struct str s)
 {
     char *data = arena_alloc(arena, s.size + 1);

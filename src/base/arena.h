@@ -47,3 +47,24 @@ TN_MUST_USE bool arena_grow(struct arena *arena, void *items, size_t item_bytes,
 /* Typed allocations. NULL: out of memory. */
 #define ARENA_NEW(arena, type) ((type *)arena_zalloc((arena), sizeof(type)))
 #define ARENA_ARRAY(arena, type, n) ((type *)arena_zalloc((arena), sizeof(type) * (size_t)(n)))
+
+/* NULL also if the size in bytes would overflow. */
+void *arena_zalloc_items(struct arena *arena, size_t item_bytes, size_t count);
+
+/*
+ * These macros assign to `target` and yield a status, so that TRY can check them:
+ *
+ *     TRY(ALLOCATE(arena, table->columns, count, diag));
+ *     TRY(TEXT_PRINTF(arena, table->name, diag, "part-%d", number));
+ *
+ * ALLOCATE zeroes its items. After a failure, the pointer in `target` is NULL.
+ */
+#define ALLOCATE(arena, target, count, diag)                                                       \
+    (((target) = (__typeof__(target))arena_zalloc_items((arena), sizeof(*(target)),                \
+                                                        (size_t)(count))) != NULL                  \
+         ? OK                                                                                      \
+         : NO_MEMORY(diag))
+#define TEXT_COPY(arena, target, text, diag)                                                       \
+    (((target) = arena_copy((arena), (text))).data != NULL ? OK : NO_MEMORY(diag))
+#define TEXT_PRINTF(arena, target, diag, ...)                                                      \
+    (((target) = arena_printf((arena), __VA_ARGS__)).data != NULL ? OK : NO_MEMORY(diag))

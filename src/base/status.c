@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct status_row {
     const char *name;
@@ -135,4 +136,13 @@ status diag_fail(struct diag *diag, int32_t code, const char *file, int line, co
         diag->count++;
     }
     return (status){code};
+}
+
+void diag_no_memory(struct diag *diag, const char *file, int line)
+{
+    const char *slash = strrchr(file, '/');
+    (void)is_ok(diag_fail(diag, STATUS_NOMEM, file, line,
+                          "out of memory: this work has used up its memory budget, or the process "
+                          "has reached its limit (at %s:%d)",
+                          slash != NULL ? slash + 1 : file, line));
 }

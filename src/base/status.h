@@ -65,8 +65,12 @@ const char *diag_message(const struct diag *diag, int32_t code);
  * `diag` may be NULL. */
 TN_COLD TN_PRINTF(5, 6) status diag_fail(struct diag *diag, int32_t code, const char *file,
                                          int line, const char *format, ...);
+TN_COLD void diag_no_memory(struct diag *diag, const char *file, int line);
 
 #define FAIL(diag, name, ...) diag_fail((diag), STATUS_##name, __FILE__, __LINE__, __VA_ARGS__)
+/* For a failed allocation. The message names the place in the code. Use FAIL with NOMEM instead if
+ * you can tell the user what to change. */
+#define NO_MEMORY(diag) (diag_no_memory((diag), __FILE__, __LINE__), (status){STATUS_NOMEM})
 #define TRY(expr)                                                                                  \
     do {                                                                                           \
         status try_ = (expr);                                                                      \

@@ -111,9 +111,28 @@ static void test_the_sanitizer_sees_what_is_not_handed_out(void **state)
 }
 #endif
 
+static void test_allocations_with_a_status(void **state)
+{
+    struct diag diag = {.count = 0};
+    struct arena arena;
+    struct str text, copy;
+    uint64_t *numbers;
+    (void)state;
+    arena_init(&arena, allocator_heap(), 1 << 16);
+    assert_true(is_ok(ALLOCATE(&arena, numbers, 3, &diag)) && numbers[2] == 0);
+    assert_true(is_ok(TEXT_PRINTF(&arena, text, &diag, "part-%d", 7)));
+    assert_true(is_ok(TEXT_COPY(&arena, copy, text, &diag)) && str_is(copy, "part-7"));
+    /* The size of this array wraps around to 8 bytes. */
+    assert_int_equal(ALLOCATE(&arena, numbers, SIZE_MAX / 8 + 2, &diag).code, STATUS_NOMEM);
+    assert_non_null(strstr(diag_message(&diag, STATUS_NOMEM), "(at arena_test.c:"));
+    assert_int_equal(TEXT_PRINTF(&arena, text, NULL, "%100000d", 7).code, STATUS_NOMEM);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_allocations_with_a_status),
         cmocka_unit_test(test_memory_is_aligned_and_distinct),
         cmocka_unit_test(test_the_budget_holds),
         cmocka_unit_test(test_every_failure_is_clean),
