@@ -15,7 +15,7 @@ static status as_it_is(struct delta_files *files, struct str location, struct ar
 {
     (void)files;
     *out = arena_copy(arena, location);
-    return out->data != NULL ? OK : delta_exhausted(diag);
+    return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
 static status count_file(void *context, const struct delta_action *add, struct diag *diag)

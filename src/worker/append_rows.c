@@ -25,11 +25,6 @@ struct run {
     struct lake_file data;
 };
 
-static status no_memory(const struct run *run)
-{
-    return FAIL(run->diag, NOMEM, "could not append rows: memory budget exhausted");
-}
-
 /* The element of `array` whose member `key` equals `value`, or NULL. */
 static const struct json *find(const struct json *array, const char *key, const struct json *value)
 {
@@ -110,7 +105,7 @@ static status read_local(const struct run *run, const char *path, struct str *ou
     status result = env->ops->file_size(env, file, run->diag, &size);
     char *bytes = is_ok(result) ? arena_alloc(run->arena, size) : NULL;
     if (is_ok(result) && bytes == NULL)
-        result = no_memory(run);
+        result = NO_MEMORY(run->diag);
     if (is_ok(result))
         result = env->ops->file_read(env, file, 0, bytes, size, run->diag, &out->size);
     out->data = bytes;
@@ -127,7 +122,7 @@ static status encode_in(struct run *run, struct str schema, const char *folder)
     const char *to = arena_printf(run->arena, "%s/rows.parquet", folder).data;
     struct engine *engine;
     if (rows.path == NULL || to == NULL)
-        return no_memory(run);
+        return NO_MEMORY(run->diag);
     TRY(write_local(run, rows.path, run->append->rows));
     TRY(engine_open(&options, run->diag, &engine));
     status result = engine_write_json_rows(engine, &rows, to, run->arena, run->diag);
@@ -159,7 +154,7 @@ static status describe(struct run *run, struct data_file *file)
     struct str name = arena_printf(run->arena, "%.*s.parquet", UUID_TEXT_SIZE, uuid);
     file->path = run->data.location = table_new_file(table, STR(""), name, run->arena);
     if (file->path.data == NULL)
-        return no_memory(run);
+        return NO_MEMORY(run->diag);
     TRY(parquet_open(run->arena, run->data.bytes, (int64_t)run->data.bytes.size, run->diag,
                      &footer));
     TRY(metrics_plan_create(run->arena, table->schema, table->properties, NULL, run->diag, &plan));
@@ -223,7 +218,7 @@ static status store_files(const struct run *run, const struct snapshot_made *mad
     struct object_store *store = run->table->store;
     struct str *locations = ARENA_ARRAY(run->arena, struct str, made->file_count + 1);
     if (locations == NULL)
-        return no_memory(run);
+        return NO_MEMORY(run->diag);
     for (size_t i = 0; i <= made->file_count; i++) {
         const struct lake_file *file = i < made->file_count ? &made->files[i] : &run->data;
         struct object_text text = object_text(file->bytes);

@@ -37,7 +37,7 @@ static status find(struct names *names, struct str location, struct diag *diag, 
     struct delta_files *files = names->files;
 
     if (location.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     return files->find(files, location, &names->arena, diag, out);
 }
 
@@ -50,7 +50,7 @@ static status note(struct delta_files *files, struct str location, struct diag *
     if (fits)
         files->names[files->count++] = location;
     pthread_mutex_unlock(&files->lock);
-    return fits ? OK : delta_exhausted(diag);
+    return fits ? OK : NO_MEMORY(diag);
 }
 
 /* --- reading --- */
@@ -105,7 +105,7 @@ static status list_after(struct delta_store *self, struct str folder, struct str
     if (is_ok(result) && after.size > 0 && storage_kind_of(folder, &kind) && kind != STORAGE_ADLS)
         page.next = arena_printf(&names.arena, "%.*s/%.*s", STR_ARG(folder), STR_ARG(after));
     if (page.next.data == NULL)
-        result = delta_exhausted(diag);
+        result = NO_MEMORY(diag);
     arena_init(&pages[0], allocator_heap(), PAGE_BYTES);
     arena_init(&pages[1], allocator_heap(), PAGE_BYTES);
     for (size_t n = 0; is_ok(result) && (n == 0 || page.next.size > 0); n++) {
@@ -141,7 +141,7 @@ static status put_pieces(struct names *names, struct str location, const struct 
         return names->store->ops->put_new(names->store, location, &text.base, diag);
     }
     if (parts == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < count; i++) {
         if (pieces[i].source.size == 0) {
             parts[i].bytes = pieces[i].bytes;
@@ -197,7 +197,7 @@ static status remove_files(struct delta_store *self, const struct str *locations
 {
     struct names names = names_of(self);
     struct str *found = ARENA_ARRAY(&names.arena, struct str, count + 1);
-    status result = found != NULL ? OK : delta_exhausted(diag);
+    status result = found != NULL ? OK : NO_MEMORY(diag);
 
     for (size_t i = 0; i < count && is_ok(result); i++) {
         result = find(&names, locations[i], diag, &found[i]);

@@ -26,18 +26,12 @@ struct file_look {
     struct diag why;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not check the files of a table: no memory");
-}
-
 status file_check_open(struct file_check *self, struct diag *diag)
 {
     self->seen = (struct id_set){.allocator = allocator_heap()};
     arena_init(&self->manifest_arena, allocator_heap(), self->task->memory_bytes / 2);
     arena_init(&self->look_arena, allocator_heap(), LOOK_ARENA_BYTES);
-    self->looks = ARENA_ARRAY(self->task->arena, struct file_look, LOOKS);
-    return self->looks == NULL ? exhausted(diag) : OK;
+    return ALLOCATE(self->task->arena, self->looks, LOOKS, diag);
 }
 
 void file_check_close(struct file_check *self)
@@ -133,8 +127,7 @@ status file_check_add(struct file_check *self, struct str path, int64_t size, st
 {
     if (!file_check_is_new(self, path) && self->skips_seen)
         return OK;
-    if ((path = arena_copy(&self->look_arena, path)).data == NULL)
-        return exhausted(diag);
+    TRY(TEXT_COPY(&self->look_arena, path, path, diag));
     self->looks[self->look_count++] = (struct file_look){.path = path, .size = size};
     return self->look_count == LOOKS ? file_check_flush(self, diag) : OK;
 }
@@ -198,7 +191,7 @@ static status parse_list(struct str file, struct arena *arena, struct diag *why,
                                            .existing_files = line.existing_files};
         buf_append(lines, &kept, sizeof(kept));
         result =
-            kept.path.data == NULL ? exhausted(why) : manifest_list_next(list, why, &line, &found);
+            kept.path.data == NULL ? NO_MEMORY(why) : manifest_list_next(list, why, &line, &found);
     }
     manifest_list_close(list);
     return result;

@@ -39,11 +39,6 @@ struct repair {
     struct buf data, deletes;        /* struct replace_file[]: the lost ones among them */
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not repair a table: no memory");
-}
-
 static status found(struct file_check *check, const struct file_fault *fault, struct diag *diag)
 {
     struct repair *repair = CONTAINER_OF(check, struct repair, check);
@@ -52,7 +47,7 @@ static status found(struct file_check *check, const struct file_fault *fault, st
     TRY(id_set_add(&repair->faults, hash128(fault->path, 0), diag, &kept, NULL));
     *kept = (struct file_fault){arena_copy(repair->task->arena, fault->path),
                                 arena_copy(repair->task->arena, fault->what), fault->is_lost};
-    return kept->path.data == NULL || kept->what.data == NULL ? exhausted(diag) : OK;
+    return kept->path.data == NULL || kept->what.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static const struct file_fault *fault_of(const struct repair *repair, struct str path)

@@ -40,7 +40,7 @@ static status judge(struct log_check *self, struct str path, status read, const 
 {
     bool is_damaged = read.code == STATUS_ILLEGAL_ARGUMENT || read.code == STATUS_INVALID;
     if (path.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     return file_check_judge(self->check, path, is_damaged ? (status){STATUS_CORRUPT} : read, why,
                             diag);
 }
@@ -56,7 +56,7 @@ static status ask_catalog(struct log_check *self, struct diag *diag)
     struct remote_reply reply;
     self->version = self->written_version = self->snapshot_id = -1;
     if (name.data == NULL || path.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     status asked = remote_manage(remote, "GET", path, STR(""), &self->arena, diag, &reply);
     if (asked.code == STATUS_NOT_FOUND) { /* a node of an older release */
         diag_reset(diag);
@@ -118,7 +118,7 @@ static status check_key(struct log_check *self, struct str key, struct arena *ar
                         struct diag *diag)
 {
     struct str path = delta_location_of_key(self->files.base.location, key, arena);
-    return path.data == NULL ? delta_exhausted(diag) : file_check_add(self->check, path, -1, diag);
+    return path.data == NULL ? NO_MEMORY(diag) : file_check_add(self->check, path, -1, diag);
 }
 
 static status check_add(void *context, const struct delta_action *add, struct diag *diag)

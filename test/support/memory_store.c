@@ -59,7 +59,7 @@ static status read_range(struct delta_store *base, struct str location, uint64_t
     if (offset > out->size || size > out->size - offset)
         return FAIL(diag, INVALID, "it is shorter than the table says");
     *out = arena_copy(arena, str_slice(*out, offset, offset + size)); /* a sanitizer sees its end */
-    return out->data != NULL ? OK : delta_exhausted(diag);
+    return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
 static status size_of(struct delta_store *base, struct str location, struct diag *diag,
@@ -98,7 +98,7 @@ static status replace(struct delta_store *base, struct str location, struct str 
                                    arena_copy(&store->arena, bytes)};
     if (file.location.data == NULL || file.bytes.data == NULL ||
         !ARENA_GROW(&store->arena, store->files, store->count, store->capacity))
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if (!is_at(store, at, location))
         memmove(store->files + at + 1, store->files + at, (store->count++ - at) * sizeof(file));
     store->files[at] = file;

@@ -99,9 +99,7 @@ status profiles_read(struct arena *arena, struct diag *diag, struct profiles *ou
         return damaged(profiles.path, "it is not a JSON object with the field \"profiles\"", diag);
     const struct json *all = json_get(root, "profiles");
     profiles.current = member(arena, root, "current");
-    profiles.all = ARENA_ARRAY(arena, struct profile, json_size(all) + 1);
-    if (profiles.all == NULL)
-        return FAIL(diag, NOMEM, "could not read the profiles: memory is exhausted");
+    TRY(ALLOCATE(arena, profiles.all, json_size(all) + 1, diag));
     for (struct json_iter iter = json_iter(all); json_next(&iter, &name, &item);) {
         struct profile *profile = &profiles.all[profiles.count++];
         profile->name = arena_copy(arena, name).data;

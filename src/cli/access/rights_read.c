@@ -63,8 +63,7 @@ static status read_text(struct reader *reader, const yaml_node_t *node, const ch
         return FAIL(reader->diag, USAGE, "the entry has no '%s'", what);
     if (scalar_of(look_at(reader, node)).size == 0)
         return FAIL(reader->diag, USAGE, "'%s' must be a text that is not empty", what);
-    *out = arena_copy(reader->cli->arena, scalar_of(node));
-    return out->data != NULL ? OK : FAIL(reader->diag, NOMEM, "the file does not fit into memory");
+    return TEXT_COPY(reader->cli->arena, *out, scalar_of(node), reader->diag);
 }
 
 static status unknown_key(struct reader *reader, struct str key, const char *const *names,

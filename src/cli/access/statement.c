@@ -108,8 +108,7 @@ status statement_parse_network(struct arena *arena, struct str text, struct diag
     for (uint64_t i = bits; i < bits_max; i++)
         address[i / 8] &= (unsigned char)~(0x80U >> i % 8);
     (void)inet_ntop(family, address, host, sizeof host);
-    out->network = arena_printf(arena, "%s/%u", host, (unsigned)bits);
-    return out->network.data != NULL ? OK : FAIL(diag, NOMEM, "memory is exhausted");
+    return TEXT_PRINTF(arena, out->network, diag, "%s/%u", host, (unsigned)bits);
 }
 
 status statement_parse_property(struct str text, struct diag *diag, struct condition *out)

@@ -146,9 +146,7 @@ static status make_absolute(struct arena *arena, struct str *path, struct diag *
             return FAIL(diag, INVALID, "could not open %s: %s", path->data, strerrordesc_np(errno));
         whole = str_from(here);
     }
-    whole = arena_copy(arena, whole);
-    if (whole.data == NULL)
-        return FAIL(diag, NOMEM, "could not plan the import: memory is exhausted");
+    TRY(TEXT_COPY(arena, whole, whole, diag));
     *path = whole;
     return OK;
 }

@@ -71,9 +71,7 @@ static status add_version(struct search *search, struct str name, struct diag *d
         return OK;
     if (!ARENA_GROW(&search->arena, search->versions, search->count, search->capacity))
         return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");
-    version.name = arena_copy(&search->arena, name);
-    if (version.name.data == NULL)
-        return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");
+    TRY(TEXT_COPY(&search->arena, version.name, name, diag));
     search->versions[search->count++] = version;
     return OK;
 }
@@ -171,9 +169,7 @@ static status parse_version(struct search *search, struct version *version, stru
     struct str own = str_slice(search->folder, 0, search->folder.size - strlen("/metadata"));
     version->is_own = import_same_place(location, own);
     version->written_ms = written_ms(metadata);
-    version->uuid = arena_copy(&search->arena, uuid);
-    if (version->uuid.data == NULL)
-        return FAIL(diag, NOMEM, "memory is exhausted");
+    TRY(TEXT_COPY(&search->arena, version->uuid, uuid, diag));
     return read_log(search, metadata, version, diag);
 }
 

@@ -12,11 +12,6 @@ static uint64_t now_ms(void)
     return env_linux()->ops->monotonic_ns(env_linux()) / 1000000;
 }
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not list the topics of Kafka: no memory");
-}
-
 /* The wait shrinks slowly, because the answers of one broker take different times. */
 static void note_answer(struct kafka *kafka, uint64_t asked_ms)
 {
@@ -70,7 +65,7 @@ static status find_ids(struct kafka *kafka, struct source_topic *topics, size_t 
     const char **names = ARENA_ARRAY(arena, const char *, kafka->asking.handle_count + 1);
     size_t count = kafka->asking.handle_count;
     if (names == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     if (count == 0)
         return OK;
     for (size_t i = 0; i < count; i++)
@@ -141,7 +136,7 @@ status kafka__describe(struct source *self, const struct str *names, size_t name
         kafka->broker = metadata->brokers[0].id;
     rd_kafka_mem_free(native, id);
     rd_kafka_metadata_destroy(metadata);
-    return fits ? find_ids(kafka, topics, count, arena, diag) : no_memory(diag);
+    return fits ? find_ids(kafka, topics, count, arena, diag) : NO_MEMORY(diag);
 }
 
 static uint64_t retention_in(const rd_kafka_ConfigResource_t *resource)

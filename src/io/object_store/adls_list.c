@@ -77,9 +77,7 @@ static status read_page(const struct adls_store *store, struct str body, struct 
     struct xml xml;
     struct object_page page = {.next = {"", 0}};
     enum xml_event event = XML_TEXT;
-    page.entries = ARENA_ARRAY(arena, struct object_entry, OBJECT_PAGE_MAX);
-    if (page.entries == NULL)
-        return FAIL(diag, NOMEM, "could not list: no memory");
+    TRY(ALLOCATE(arena, page.entries, OBJECT_PAGE_MAX, diag));
     if (str_starts(body, STR("\xef\xbb\xbf")))
         body = str_from_pos(body, 3);
     xml_init(&xml, body);

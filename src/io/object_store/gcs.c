@@ -183,9 +183,7 @@ static status fetch(struct gcs_tokens *tokens, struct arena *arena, struct diag 
     } while (http_store_time_correct(&time, &answer));
     TRY(read_token(&answer, arena, diag, &token, &valid_s));
     arena_reset(&tokens->arena);
-    tokens->token = arena_copy(&tokens->arena, token);
-    if (tokens->token.data == NULL)
-        return FAIL(diag, NOMEM, "could not keep a token: no memory");
+    TRY(TEXT_COPY(&tokens->arena, tokens->token, token, diag));
     tokens->good_until_s =
         http_store_now_s() + (valid_s > EARLY_S ? (uint64_t)valid_s - EARLY_S : 0);
     return OK;

@@ -123,9 +123,8 @@ static status add_file(struct walk *walk, int folder, struct str path, struct st
         walk->is_full = true;
         return OK;
     }
-    entry.location = arena_printf(walk->arena, "%.*s/%.*s", STR_ARG(walk->root), STR_ARG(path));
-    if (entry.location.data == NULL)
-        return FAIL(diag, NOMEM, "could not list a folder: no memory");
+    TRY(TEXT_PRINTF(walk->arena, entry.location, diag, "%.*s/%.*s", STR_ARG(walk->root),
+                    STR_ARG(path)));
     page->entries[page->count++] = entry;
     return OK;
 }

@@ -72,16 +72,11 @@ static status build_path(const struct s3_store *store, const struct s3_call *cal
     return OK;
 }
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not ask an object store: no memory");
-}
-
 static status check_headers(const struct s3_call *call, struct diag *diag)
 {
     for (size_t i = 0; i < call->header_count; i++)
         if (call->headers[i].name.data == NULL || call->headers[i].value.data == NULL)
-            return no_memory(diag);
+            return NO_MEMORY(diag);
     return OK;
 }
 
@@ -132,7 +127,7 @@ static status authorize(struct s3_store *store, struct s3_call *call, struct str
                             .service = store->is_google ? STR("storage") : STR("s3")};
     if (hex.data == NULL ||
         !is_ok(add_signed(store, call, arena_copy(arena, str_from(date)).data, hex, arena)))
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     if (key.access_key_id.size == 0) /* a bucket that is open to everybody */
         return OK;
     struct sigv4_request request = {str_from(call->method), path, call->query, call->headers,
@@ -154,7 +149,7 @@ static status send_once(struct s3_store *store, const struct s3_call *wanted, ui
     struct str url = arena_printf(arena, "%.*s%.*s%s%.*s", STR_ARG(store->base_url), STR_ARG(path),
                                   call.query.size > 0 ? "?" : "", STR_ARG(call.query));
     if (url.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < call.header_count; i++)
         headers[i] = (struct http_header){call.headers[i].name, call.headers[i].value};
     struct transport_request request = {.method = call.method,

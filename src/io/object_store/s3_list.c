@@ -95,9 +95,7 @@ static status read_page(const struct s3_store *store, struct str body, struct ar
     enum xml_event event = XML_TEXT;
     bool truncated = false;
     bool is_encoded = str_is(xml_find(body, "EncodingType", arena), "url"); /* L3 */
-    page.entries = ARENA_ARRAY(arena, struct object_entry, OBJECT_PAGE_MAX);
-    if (page.entries == NULL)
-        return FAIL(diag, NOMEM, "could not list: no memory");
+    TRY(ALLOCATE(arena, page.entries, OBJECT_PAGE_MAX, diag));
     xml_init(&xml, body);
     while (event != XML_END) {
         struct str text = {"", 0};

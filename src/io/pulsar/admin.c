@@ -37,7 +37,7 @@ static status take_broker(struct pulsar *pulsar, struct str broker, struct diag 
     struct str url = arena_printf(
         &pulsar->arena, pulsar->has_tls ? "https://%.*s:8443" : "http://%.*s:8080", STR_ARG(host));
     buf_append(&pulsar->admin_urls, &url, sizeof(url));
-    return url.data == NULL ? pulsar__no_memory(diag) : OK;
+    return url.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static struct str without_slash(struct str url)
@@ -63,9 +63,7 @@ status pulsar__admin_open(struct pulsar *pulsar, struct diag *diag)
         buf_append(&pulsar->admin_urls, &one, sizeof(one));
     }
     TRY(buf_finish(&pulsar->admin_urls, "the addresses of Pulsar", diag));
-    pulsar->authorization = arena_printf(&pulsar->arena, "Bearer %s", o->token.data);
-    if (pulsar->authorization.data == NULL)
-        return pulsar__no_memory(diag);
+    TRY(TEXT_PRINTF(&pulsar->arena, pulsar->authorization, diag, "Bearer %s", o->token.data));
     return http_client_open(&config, diag, &pulsar->http);
 }
 
@@ -82,7 +80,7 @@ static status call(struct pulsar *pulsar, struct http_client_request request, st
 {
     for (int i = 0;; i++) {
         if (request.url == NULL)
-            return pulsar__no_memory(diag);
+            return NO_MEMORY(diag);
         TRY(http_client_call(pulsar->http, &request, &pulsar->scrap, diag, out));
         if (!is_redirect(out) || i == REDIRECTS_MAX)
             return OK;
@@ -129,7 +127,7 @@ status pulsar__ask(struct pulsar *pulsar, const char *method, const char *kind, 
     struct str base;
     status result;
     if (rest.data == NULL || body.data == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t tries = 0;; pulsar->admin_at = (pulsar->admin_at + 1) % count) {
         base = BUF_ITEMS(pulsar->admin_urls, struct str)[pulsar->admin_at];
         request.url = arena_printf(&pulsar->scrap, "%.*s/admin/v2/%s/%.*s%.*s", STR_ARG(base), kind,
@@ -188,8 +186,7 @@ status pulsar__get_schema(struct source *self, struct str path, struct arena *ar
         struct str rest = arena_printf(&pulsar->scrap, "/%.*s", STR_ARG(path));
         TRY(pulsar__ask(pulsar, "GET", "schemas", rest, STR(""), diag, &answer));
         if (answer.status_code == 200) {
-            *out_body = arena_copy(arena, answer.body);
-            return out_body->data == NULL ? pulsar__no_memory(diag) : OK;
+            return TEXT_COPY(arena, *out_body, answer.body, diag);
         }
         if (!is_absent(&answer))
             return pulsar__refuse(pulsar, rest, &answer, diag);

@@ -74,7 +74,7 @@ static status open_client(struct pulsar *pulsar, struct diag *diag)
     const struct pulsar_library *call = &pulsar->call;
     struct str url = arena_copy(&pulsar->arena, pulsar->options.brokers);
     if (url.data == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     void *settings = call->client_configuration_create();
     call->client_configuration_set_logger_t(settings,
                                             (struct pulsar_logger){NULL, is_logged, log_nothing});
@@ -100,7 +100,7 @@ static status keep_texts(struct pulsar *pulsar, struct diag *diag)
             return FAIL(diag, INVALID, "the token for Pulsar has a blank or is not ASCII");
     o->token = arena_copy(&pulsar->arena, o->token);
     o->subscription = arena_copy(&pulsar->arena, o->subscription);
-    return o->token.data == NULL || o->subscription.data == NULL ? pulsar__no_memory(diag) : OK;
+    return o->token.data == NULL || o->subscription.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 /* --- the source --- */
@@ -160,7 +160,7 @@ status pulsar_open(const struct pulsar_options *options, struct diag *diag, stru
     struct str path;
     struct pulsar *pulsar = mem_alloc(sizeof(*pulsar));
     if (pulsar == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     *pulsar = (struct pulsar){.base.ops = &ops,
                               .options = *options,
                               .has_tls = str_starts(options->brokers, STR("pulsar+ssl://")),

@@ -66,7 +66,7 @@ status pulsar__look(struct pulsar *pulsar, struct pulsar_partition *partition, s
         .is_compacted = json_u64_or(json_get(stats, "compactedLedger"), "entries", 0) > 0,
         .seen_ms = pulsar__now_ms()};
     if (view.ledgers == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     if (stats != NULL && !read_ledgers(list, &view)) {
         mem_free(view.ledgers);
         return FAIL(diag, UNAVAILABLE, "Pulsar tells no ledgers for partition %d of %s",

@@ -55,7 +55,7 @@ status pulsar__load(struct pulsar_library *library, struct arena *arena, struct 
 {
     *out_path = find_file(arena);
     if (out_path->data == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     void *handle = dlopen(out_path->data, RTLD_NOW | RTLD_LOCAL);
     if (handle == NULL)
         return FAIL(diag, UNSUPPORTED, "could not load Pulsar's library: %s", dlerror());

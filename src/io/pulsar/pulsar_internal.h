@@ -114,11 +114,6 @@ static inline struct pulsar *pulsar__of(struct source *source)
     return CONTAINER_OF(source, struct pulsar, base);
 }
 
-static inline status pulsar__no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not read from Pulsar: no memory");
-}
-
 static inline struct source_position pulsar__at(int64_t ledger, int64_t entry, int64_t offset)
 {
     return (struct source_position){SOURCE_BY_ENTRY, 0, offset, ledger, entry};

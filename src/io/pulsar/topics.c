@@ -32,7 +32,7 @@ static status add_topic(struct pulsar *pulsar, struct str name, struct diag *dia
         return OK;
     struct pulsar_topic *topic = *out = ARENA_NEW(&pulsar->arena, struct pulsar_topic);
     if (topic == NULL || (topic->name = arena_copy(&pulsar->arena, name)).data == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     buf_init(&topic->partitions, &pulsar->arena, SIZE_MAX);
     buf_append(&pulsar->topics, &topic, sizeof(topic));
     return buf_finish(&pulsar->topics, "the topics", diag);
@@ -72,7 +72,7 @@ status pulsar__partition(struct pulsar *pulsar, struct str name, int32_t number,
     for (size_t at = BUF_COUNT(topic->partitions, void *); at <= (size_t)number; at++) {
         struct pulsar_partition *made = ARENA_NEW(&pulsar->arena, struct pulsar_partition);
         if (made == NULL)
-            return pulsar__no_memory(diag);
+            return NO_MEMORY(diag);
         *made = (struct pulsar_partition){.topic = topic, .number = (int32_t)at};
         buf_append(&topic->partitions, &made, sizeof(made));
         TRY(buf_finish(&topic->partitions, "the partitions", diag));
@@ -154,7 +154,7 @@ static status complete(struct pulsar *pulsar, struct pulsar_topic *topic, struct
 {
     bool *has_leader = ARENA_ARRAY(arena, bool, out->partition_count + 1);
     if (has_leader == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < out->partition_count; i++)
         has_leader[i] = true; /* a broker takes a topic when it is asked for it */
     out->has_leader = has_leader;
@@ -211,10 +211,10 @@ static status describe_all(struct pulsar *pulsar, struct arena *arena, struct di
     TRY(pulsar__get(pulsar, "persistent", STR(""), diag, &list));
     struct source_topic *all = ARENA_ARRAY(arena, struct source_topic, json_size(list) + 1);
     if (all == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
         if (json_as_str(item, &name) && (all[count++] = read_name(name, arena)).name.data == NULL)
-            return pulsar__no_memory(diag);
+            return NO_MEMORY(diag);
     qsort(all, count, sizeof(*all), topic_order);
     out->topics = all;
     for (size_t i = 0; i < count; i++) {
@@ -236,7 +236,7 @@ status pulsar__describe(struct source *self, const struct str *names, size_t nam
     /* A cluster of Pulsar has no id. The ids of its topics show when it is another one. */
     *out = (struct source_cluster){STR("pulsar"), topics, name_count};
     if (topics == NULL)
-        return pulsar__no_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < name_count; i++)
         TRY(describe_named(pulsar__of(self), names[i], arena, diag, &topics[i]));
     return name_count > 0 ? OK : describe_all(pulsar__of(self), arena, diag, out);

@@ -69,9 +69,7 @@ static status show_certificate(const struct authenticator *self, struct http_exc
         caller->refusal = STR("the client certificate has no SPIFFE id and no single common name");
         return OK;
     }
-    caller->user = arena_printf(exchange->arena, "cert~%.*s", STR_ARG(name));
-    if (caller->user.data == NULL)
-        return FAIL(diag, NOMEM, "no memory for the name of a client");
+    TRY(TEXT_PRINTF(exchange->arena, caller->user, diag, "cert~%.*s", STR_ARG(name)));
     caller->proof = PROOF_CERTIFICATE;
     caller->is_named_user = self->certificates_name_users;
     caller->expires_ms = (uint64_t)exchange->channel.certificate_expiry_s * 1000;

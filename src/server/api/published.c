@@ -47,7 +47,7 @@ status published_find_delta(struct catalog_context *context, uint32_t warehouse,
             log.location.size--;
         out->file = delta_log_file(log.location, log.state.version, ".json", context->arena);
     }
-    return out->file.data == NULL ? delta_exhausted(context->diag) : OK;
+    return out->file.data == NULL ? NO_MEMORY(context->diag) : OK;
 }
 
 status published_check_delta(struct api *api, const struct catalog_warehouse *warehouse,

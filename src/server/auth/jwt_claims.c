@@ -263,8 +263,7 @@ static bool as_name(const struct json *value, const struct jwt_rules *rules, str
 static status qualify(const struct jwt_rules *rules, struct str name, struct arena *arena,
                       struct diag *diag, struct str *out)
 {
-    *out = arena_printf(arena, "%s~%.*s", rules->name, STR_ARG(name));
-    return out->data == NULL ? FAIL(diag, NOMEM, "no memory for the names in a token") : OK;
+    return TEXT_PRINTF(arena, *out, diag, "%s~%.*s", rules->name, STR_ARG(name));
 }
 
 /* A claim that is there and cannot be a name does not give way to the next one: its user would

@@ -69,8 +69,7 @@ static status find_place(struct catalog_work *work, struct catalog_context *cont
     TRY(catalog_table_place(context, work->warehouse, &work->ident, &work->place));
     TRY(catalog_holding_get(context, work->place.warehouse.id, work->place.table.object_id,
                             &table));
-    work->uuid = arena_copy(work->arena, table.uuid);
-    return work->uuid.data != NULL ? OK : FAIL(context->diag, NOMEM, "could not read a table");
+    return TEXT_COPY(work->arena, work->uuid, table.uuid, context->diag);
 }
 
 /* --- what a task asks of the retention --- */

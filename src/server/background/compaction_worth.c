@@ -52,9 +52,8 @@ status compaction_hold_back(struct catalog_context *context, struct str warehous
     if (!sum.is_watched || table.has_delta_log || sum.worth.scans <= YEAR_MONTHS * sum.reads)
         return OK;
     advice->is_due = false;
-    advice->why = arena_printf(context->arena,
-                               "%.*s; a compaction pays after %" PRIu64 " scans, and %" PRIu64
-                               " were counted in 30 days",
-                               STR_ARG(advice->why), sum.worth.scans, sum.reads);
-    return advice->why.data != NULL ? OK : FAIL(context->diag, NOMEM, "no memory for an advice");
+    return TEXT_PRINTF(context->arena, advice->why, context->diag,
+                       "%.*s; a compaction pays after %" PRIu64 " scans, and %" PRIu64
+                       " were counted in 30 days",
+                       STR_ARG(advice->why), sum.worth.scans, sum.reads);
 }

@@ -142,7 +142,7 @@ static status sync_warehouse(struct publisher *publisher, struct publish_round *
             locations[count++] =
                 delta_log_file(delta->table, delta->version, ".json", &round->arena);
         if (locations[count - 1].data == NULL)
-            return delta_exhausted(&round->diag);
+            return NO_MEMORY(&round->diag);
     }
     TRY(stores_get_by_id(publisher->stores, &round->snapshot->reader, &round->arena, warehouse,
                          &round->diag, &store));

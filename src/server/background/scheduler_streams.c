@@ -139,9 +139,8 @@ static status look_at(struct pass *pass, struct streams_context *context, struct
     struct streams_health health;
     TRY(streams_get(context, name, &pipeline));
     TRY(streams_health(context, &pipeline, pass->now_ms, &health));
-    name = arena_printf(pass->arena, "%.*s/%.*s", STR_ARG(context->warehouse.name), STR_ARG(name));
-    if (name.data == NULL)
-        return FAIL(context->catalog->diag, NOMEM, "could not look at a pipeline: no memory");
+    TRY(TEXT_PRINTF(pass->arena, name, context->catalog->diag, "%.*s/%.*s",
+                    STR_ARG(context->warehouse.name), STR_ARG(name)));
     pass->seen[pass->count++] =
         (struct seen){.name = name,
                       .counts = pipeline.counts,
@@ -190,9 +189,7 @@ status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot 
     if (now_ns - scheduler->streams_ns < every_ns)
         return OK;
     scheduler->streams_ns = now_ns;
-    pass.seen = ARENA_ARRAY(arena, struct seen, PIPELINES_MAX);
-    if (pass.seen == NULL)
-        return FAIL(diag, NOMEM, "could not look at the pipelines: no memory");
+    TRY(ALLOCATE(arena, pass.seen, PIPELINES_MAX, diag));
     TRY(catalog_warehouse_list(&snapshot->reader, arena, diag, &warehouses, &count));
     for (size_t i = 0; i < count; i++)
         TRY(look_in(&pass, &snapshot->reader, &warehouses[i], diag));

@@ -73,9 +73,8 @@ status webhook_sender__changed(const struct catalog_webhook *hook, const struct 
     jw_end(&w);
     TRY(buf_finish(&body, "a webhook's message", diag));
     out->body = buf_view(&body);
-    out->id = arena_printf(arena, "tarn-%" PRIu32 "-%.*s-%" PRIu64, hook->warehouse,
-                           STR_ARG(request), timestamp_ms);
-    return out->id.data != NULL ? OK : FAIL(diag, NOMEM, "could not name a message: no memory");
+    return TEXT_PRINTF(arena, out->id, diag, "tarn-%" PRIu32 "-%.*s-%" PRIu64, hook->warehouse,
+                       STR_ARG(request), timestamp_ms);
 }
 
 status webhook_sender__lost(const struct catalog_webhook *hook, uint64_t now_ms,
@@ -91,9 +90,8 @@ status webhook_sender__lost(const struct catalog_webhook *hook, uint64_t now_ms,
     jw_end(&w);
     TRY(buf_finish(&body, "a webhook's message", diag));
     out->body = buf_view(&body);
-    out->id = arena_printf(arena, "tarn-%" PRIu32 "-lost-%.*s", hook->warehouse,
-                           STR_ARG(hook->progress.token));
-    return out->id.data != NULL ? OK : FAIL(diag, NOMEM, "could not name a message: no memory");
+    return TEXT_PRINTF(arena, out->id, diag, "tarn-%" PRIu32 "-lost-%.*s", hook->warehouse,
+                       STR_ARG(hook->progress.token));
 }
 
 /* "v1," and the HMAC of "<id>.<seconds>.<body>" in base64. */

@@ -120,10 +120,7 @@ static status read_page(const struct round *round, bool from_oldest, struct aren
 
 static status keep_token(struct round *round, struct str token, struct diag *diag)
 {
-    round->hook.progress.token = arena_copy(&round->arena, token);
-    return round->hook.progress.token.data != NULL
-               ? OK
-               : FAIL(diag, NOMEM, "could not store the position of a webhook: no memory");
+    return TEXT_COPY(&round->arena, round->hook.progress.token, token, diag);
 }
 
 static status send_message(struct round *round, const struct webhook_sender_message *message,

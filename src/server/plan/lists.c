@@ -9,11 +9,6 @@
 
 enum { LIST_ARENA_BYTES = 1 << 30, DELETE_BYTES_MAX = 1 << 20 };
 
-status plan__exhausted(const struct plan_scan *scan)
-{
-    return FAIL(scan->input->diag, NOMEM, "could not plan a scan: memory budget exhausted");
-}
-
 static status keep_delete(void *context, const struct scan_file *file, struct scan_delete *delete,
                           struct diag *diag)
 {
@@ -22,7 +17,7 @@ static status keep_delete(void *context, const struct scan_file *file, struct sc
     struct plan_delete *kept = ARENA_NEW(&scan->work, struct plan_delete);
     struct buf json;
     if (kept == NULL)
-        return plan__exhausted(scan);
+        return NO_MEMORY(scan->input->diag);
     buf_init(&json, &scan->work, DELETE_BYTES_MAX);
     scan_file_write(&file->entry, file->spec, file->slots, &json);
     buf_byte(&json, '}');

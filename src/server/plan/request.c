@@ -23,7 +23,7 @@ static status need_snapshot(struct plan_scan *scan, int64_t id, const struct jso
 static status add_snapshot(struct plan_scan *scan, int64_t id, size_t *capacity)
 {
     if (!ARENA_GROW(&scan->work, scan->snapshots, scan->snapshot_count, *capacity))
-        return plan__exhausted(scan);
+        return NO_MEMORY(scan->input->diag);
     scan->snapshots[scan->snapshot_count++] = id;
     return OK;
 }
@@ -158,9 +158,7 @@ static status read_stats(struct plan_scan *scan, bool case_sensitive)
         return FAIL(scan->input->diag, INVALID,
                     "stats-fields of a scan has %zu names; the limit is %d", json_size(list),
                     STATS_FIELDS_MAX);
-    scan->stats.items = ARENA_ARRAY(&scan->work, struct plan_stat, json_size(list) + 1);
-    if (scan->stats.items == NULL)
-        return plan__exhausted(scan);
+    TRY(ALLOCATE(&scan->work, scan->stats.items, json_size(list) + 1, scan->input->diag));
     while (json_next(&iter, NULL, &item)) {
         struct str name;
         if (!json_as_str(item, &name))

@@ -65,5 +65,3 @@ status plan__token_read(const struct plan_input *input, struct str token, struct
 /* write.c: writes the requested statistics as JSON members; nothing when none are requested. */
 void plan_stats_write(const struct manifest_entry *entry, const struct plan_stats *stats,
                       struct buf *out);
-
-status plan__exhausted(const struct plan_scan *scan);

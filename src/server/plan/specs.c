@@ -16,7 +16,7 @@ static status load_schemas(struct plan_scan *scan, struct scan_schemas *out)
     TRY(catalog_scan_schemas(scan->input->table, diag, &rows, &count));
     const struct schema **schemas = ARENA_ARRAY(&scan->work, const struct schema *, count + 1);
     if (schemas == NULL)
-        return plan__exhausted(scan);
+        return NO_MEMORY(scan->input->diag);
     schemas[0] = scan->schema;
     for (size_t i = 0; i < count; i++) {
         struct schema *schema;
@@ -34,9 +34,7 @@ status plan__specs_read(struct plan_scan *scan)
     struct scan_schemas schemas = {&current, 1};
     const struct json **rows;
     TRY(catalog_scan_specs(scan->input->table, diag, &rows, &scan->specs.count));
-    scan->specs.items = ARENA_ARRAY(&scan->work, struct scan_spec, scan->specs.count + 1);
-    if (scan->specs.items == NULL)
-        return plan__exhausted(scan);
+    TRY(ALLOCATE(&scan->work, scan->specs.items, scan->specs.count + 1, scan->input->diag));
     for (size_t i = 0; i < scan->specs.count; i++) {
         bool missing;
         TRY(scan_spec_read(rows[i], &schemas, &scan->work, diag, &scan->specs.items[i], &missing));

@@ -44,7 +44,7 @@ status plan__token_write(const struct plan_scan *scan, const struct scan_positio
     uint64_t sum = hash128(buf_view(&json), VERSION).low;
     struct str text = base64url_encode(arena, json.data, json.size);
     if (text.data == NULL)
-        return plan__exhausted(scan);
+        return NO_MEMORY(scan->input->diag);
     buf_printf(out, "\"%016llx.%.*s\"", (unsigned long long)sum, STR_ARG(text));
     return OK;
 }

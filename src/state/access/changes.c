@@ -146,8 +146,8 @@ static status read_role(struct access_context *access, const struct change *chan
         TRY(access__manages(access, STR(""), PRIVILEGE_GRANT, &is_allowed));
     if (!is_allowed)
         TRY(access_need(access, &manager, PRIVILEGE_GRANT));
-    *out = arena_printf(access->catalog.arena, "role:%.*s", STR_ARG(name));
-    return out->data != NULL ? OK : FAIL(access->catalog.diag, NOMEM, "no memory for a role");
+    return TEXT_PRINTF(access->catalog.arena, *out, access->catalog.diag, "role:%.*s",
+                       STR_ARG(name));
 }
 
 static status change_role(struct access_context *access, const struct change *change)

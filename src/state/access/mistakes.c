@@ -174,10 +174,8 @@ static status check_without_tenant(struct access_context *access, struct mistake
 {
     struct str meant = {"", 0};
     bool is_known = false;
-    name = arena_printf(access->catalog.arena, "%.*s/%.*s", STR_ARG(access_tenant_in(access->user)),
-                        STR_ARG(name));
-    if (name.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "could not check a subject: no memory");
+    TRY(TEXT_PRINTF(access->catalog.arena, name, access->catalog.diag, "%.*s/%.*s",
+                    STR_ARG(access_tenant_in(access->user)), STR_ARG(name)));
     TRY(users__subject(access, "user", name, &meant));
     TRY(is_in_use(access, meant, &is_known));
     if (!is_known)

@@ -140,9 +140,7 @@ static status add_doubtful(struct access_context *access, struct doubt *doubt, s
             at--;
         if (at > 0 || access__subjects_have(access, role))
             continue;
-        role = arena_copy(access->catalog.arena, role);
-        if (role.data == NULL)
-            return FAIL(access->catalog.diag, NOMEM, "could not find a user's roles: no memory");
+        TRY(TEXT_COPY(access->catalog.arena, role, role, access->catalog.diag));
         buf_append(&doubt->roles, &role, sizeof(role));
     }
     return OK;

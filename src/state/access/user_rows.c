@@ -10,8 +10,8 @@
 status users__subject(struct access_context *access, const char *kind, struct str name,
                       struct str *out)
 {
-    *out = arena_printf(access->catalog.arena, "%s:%.*s", kind, STR_ARG(name));
-    return out->data != NULL ? OK : FAIL(access->catalog.diag, NOMEM, "no memory for a name");
+    return TEXT_PRINTF(access->catalog.arena, *out, access->catalog.diag, "%s:%.*s", kind,
+                       STR_ARG(name));
 }
 
 struct key users__key(struct str name)
@@ -31,9 +31,7 @@ status users__get(struct access_context *access, struct str name, struct user *o
     TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &value, out_found));
     if (!*out_found)
         return OK;
-    value = arena_copy(access->catalog.arena, value);
-    if (value.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user");
+    TRY(TEXT_COPY(access->catalog.arena, value, value, access->catalog.diag));
     struct cursor in = cursor_of(value);
     uint8_t format = cursor_u8(&in);
     out->no_password = cursor_u8(&in) != 0;

@@ -102,9 +102,7 @@ static status list_row(struct access_context *access, void *user, struct str nam
     struct access_object keys;
     uint32_t privileges = 0;
     (void)value;
-    name = arena_copy(access->catalog.arena, name);
-    if (name.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for the permissions of a role");
+    TRY(TEXT_COPY(access->catalog.arena, name, name, access->catalog.diag));
     TRY(access__keys_of_name(access, name, &keys));
     TRY(granted_on(access, &keys, listing->role, false, &privileges));
     const struct key_piece piece = {keys.ident.name, keys.end, privileges_included(privileges)};

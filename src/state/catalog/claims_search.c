@@ -189,9 +189,9 @@ status claims__avoid_tables(struct catalog_context *context,
     if (search.count == 0)
         return OK;
     uuid_format(uuid_v4(context->prng), uuid);
-    *folder = arena_printf(context->arena, "%.*s~%.*s~%.*s", STR_ARG(str_slice(*folder, 0, end)),
-                           UUID_TEXT_SIZE, uuid, STR_ARG(str_from_pos(*folder, end)));
-    return folder->data != NULL ? OK : FAIL(context->diag, NOMEM, "could not name a folder");
+    return TEXT_PRINTF(context->arena, *folder, context->diag, "%.*s~%.*s~%.*s",
+                       STR_ARG(str_slice(*folder, 0, end)), UUID_TEXT_SIZE, uuid,
+                       STR_ARG(str_from_pos(*folder, end)));
 }
 
 struct around {

@@ -92,9 +92,7 @@ static status texts_parse(struct catalog_context *context, const struct json *bo
     TRY(list_parse(context, body, key, &list));
     struct json_iter iter = json_iter(list);
     out->is_there = list != NULL;
-    out->items = ARENA_ARRAY(context->arena, struct str, json_size(list) + 1);
-    if (out->items == NULL)
-        return FAIL(context->diag, NOMEM, "could not filter events: no memory");
+    TRY(ALLOCATE(context->arena, out->items, json_size(list) + 1, context->diag));
     while (json_next(&iter, NULL, &item))
         if (json_as_str(item, &out->items[out->count]) ||
             json_as_str(json_get(item, "uuid"), &out->items[out->count]))
@@ -344,10 +342,8 @@ status events__token(struct catalog_context *context, uint32_t warehouse, uint64
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (found)
         TRY(events__stamp(context, row, &stamp));
-    *out = arena_printf(context->arena, "e1-%" PRIu32 "-%" PRIu64 "-%" PRIu64, warehouse, position,
-                        stamp);
-    return out->data != NULL ? OK
-                             : FAIL(context->diag, NOMEM, "could not write a token: no memory");
+    return TEXT_PRINTF(context->arena, *out, context->diag, "e1-%" PRIu32 "-%" PRIu64 "-%" PRIu64,
+                       warehouse, position, stamp);
 }
 
 OPERATION(operation__events)

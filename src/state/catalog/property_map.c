@@ -34,11 +34,6 @@ static struct property *at(const struct property_map *map, size_t place, struct 
     return found ? map->sorted[place] : NULL;
 }
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not hold the properties: memory is exhausted");
-}
-
 static status reserve(struct property_map *map, size_t count, struct arena *arena,
                       struct diag *diag)
 {
@@ -47,7 +42,7 @@ static status reserve(struct property_map *map, size_t count, struct arena *aren
     size_t capacity = count > map->capacity * 2 ? count : map->capacity * 2;
     struct property **grown = ARENA_ARRAY(arena, struct property *, capacity);
     if (grown == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     if (map->count > 0)
         memcpy(grown, map->sorted, map->count * sizeof(struct property *));
     map->sorted = grown;
@@ -61,7 +56,7 @@ static status insert(struct property_map *map, size_t place, const struct proper
     TRY(reserve(map, map->count + 1, arena, diag));
     struct property *made = ARENA_NEW(arena, struct property);
     if (made == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     *made = *wanted;
     *(map->last == NULL ? &map->first : &map->last->next) = made;
     map->last = made;

@@ -95,10 +95,8 @@ static status take_rows(struct walk *walk, struct kv_cursor *cursor, size_t max,
         if (!found)
             break;
         TRY(take_row(walk, key, value, &table->ident, &table->id));
-        table->place = arena_printf(walk->context->arena, "%" PRIu64 "/%.*s", walk->namespace_id,
-                                    STR_ARG(table->ident.name));
-        if (table->place.data == NULL)
-            return FAIL(walk->context->diag, NOMEM, "could not list tables: no memory");
+        TRY(TEXT_PRINTF(walk->context->arena, table->place, walk->context->diag, "%" PRIu64 "/%.*s",
+                        walk->namespace_id, STR_ARG(table->ident.name)));
     }
     return OK;
 }
@@ -113,9 +111,7 @@ status catalog_named_after(struct catalog_context *context, uint32_t warehouse, 
     struct key from;
     struct str end;
     ASSERT(max > 0);
-    *out = ARENA_ARRAY(context->arena, struct catalog_named, max);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list tables: memory budget exhausted");
+    TRY(ALLOCATE(context->arena, *out, max, context->diag));
     TRY(first_key(&walk, after, &from));
     TRY(kv_prefix_end(context->arena, key_str(&prefix), context->diag, &end));
     TRY(kv_scan(context->view, context->arena, key_str(&from), end, context->diag, &cursor));
@@ -133,9 +129,7 @@ status catalog_tables_walk(struct catalog_context *context, struct str warehouse
     TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
                               context->diag, &found));
     TRY(catalog_named_after(context, found.id, false, after, max, &named, out_count));
-    *out = ARENA_ARRAY(context->arena, struct catalog_ident, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list tables: memory budget exhausted");
+    TRY(ALLOCATE(context->arena, *out, *out_count + 1, context->diag));
     for (size_t i = 0; i < *out_count; i++)
         (*out)[i] = named[i].ident;
     *out_after = *out_count == max ? named[max - 1].place : STR("");

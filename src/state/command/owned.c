@@ -115,10 +115,7 @@ static status objects(void *self, const struct jobs_task *task, struct str *out_
     if (result.code != STATUS_DENIED && result.code != STATUS_NOT_OWNER &&
         result.code != STATUS_CORRUPT)
         return diag_fail(context->catalog.diag, result.code, __FILE__, __LINE__, "%s", text);
-    *out_why = arena_copy(catalog.arena, str_from(text));
-    return out_why->data != NULL
-               ? OK
-               : FAIL(context->catalog.diag, NOMEM, "could not stop a task: no memory");
+    return TEXT_COPY(catalog.arena, *out_why, str_from(text), context->catalog.diag);
 }
 
 static status informs(void *self, const struct jobs_work *work, bool *out)

@@ -140,9 +140,7 @@ static status tasks_of(struct jobs_context *context, const struct jobs_worker *w
     struct str *keys;
     key_text(&prefix, worker->name);
     TRY(rows__keys(context, &prefix, &prefix, JOBS_RUNNING_MAX, &keys, out_count));
-    *out = ARENA_ARRAY(context->arena, struct jobs_task, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list a worker's tasks: no memory");
+    TRY(ALLOCATE(context->arena, *out, *out_count + 1, context->diag));
     for (size_t i = 0; i < *out_count; i++)
         TRY(rows__task(context, key_read_u64(keys[i], prefix.size), &(*out)[i]));
     return OK;

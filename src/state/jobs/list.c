@@ -38,9 +38,7 @@ status jobs_list_tasks(struct jobs_context *context, struct str definition, uint
     struct key from = prefix;
     key_u64(&from, after + 1);
     TRY(rows__keys(context, &prefix, &from, max, &keys, out_count));
-    *out = ARENA_ARRAY(context->arena, struct jobs_task, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list tasks: no memory");
+    TRY(ALLOCATE(context->arena, *out, *out_count + 1, context->diag));
     for (size_t i = 0; i < *out_count; i++)
         TRY(rows__task(context, key_read_u64(keys[i], prefix.size), &(*out)[i]));
     return OK;
@@ -102,9 +100,7 @@ status jobs_list_definitions(struct jobs_context *context, struct str after, siz
 {
     struct str *names;
     TRY(names_after(context, KEY_JOBS_DEFINITION, after, max, &names, out_count));
-    *out = ARENA_ARRAY(context->arena, struct jobs_definition, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list jobs: no memory");
+    TRY(ALLOCATE(context->arena, *out, *out_count + 1, context->diag));
     for (size_t i = 0; i < *out_count; i++)
         TRY(rows__definition(context, names[i], &(*out)[i]));
     return OK;
@@ -115,9 +111,7 @@ status jobs_list_workers(struct jobs_context *context, struct str after, size_t 
 {
     struct str *names;
     TRY(names_after(context, KEY_JOBS_WORKER, after, max, &names, out_count));
-    *out = ARENA_ARRAY(context->arena, struct jobs_worker, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list workers: no memory");
+    TRY(ALLOCATE(context->arena, *out, *out_count + 1, context->diag));
     for (size_t i = 0; i < *out_count; i++)
         TRY(rows__worker(context, names[i], &(*out)[i]));
     return OK;
@@ -158,9 +152,7 @@ status jobs_list_queues(struct jobs_context *context, struct str after, size_t m
 {
     struct str *names;
     TRY(names_after(context, KEY_JOBS_LOAD, after, max, &names, out_count));
-    *out = ARENA_ARRAY(context->arena, struct jobs_queue, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list queues: no memory");
+    TRY(ALLOCATE(context->arena, *out, *out_count + 1, context->diag));
     for (size_t i = 0; i < *out_count; i++) {
         (*out)[i].name = names[i];
         TRY(rows__load(context, names[i], &(*out)[i].load));

@@ -38,9 +38,7 @@ status jobs_ready_since(struct jobs_context *context, struct str queue, uint64_t
 static status ids_of(struct jobs_context *context, const struct str *keys, size_t count,
                      uint64_t **out)
 {
-    *out = ARENA_ARRAY(context->arena, uint64_t, count + 1);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list tasks: no memory");
+    TRY(ALLOCATE(context->arena, *out, count + 1, context->diag));
     for (size_t i = 0; i < count; i++)
         (*out)[i] = key_read_u64(keys[i], keys[i].size - ID_BYTES);
     return OK;

@@ -137,9 +137,7 @@ static status read_rivals(struct placement *placement, struct jobs_context *cont
     if (placement->rivals != NULL)
         return OK;
     TRY(rows__keys(context, &prefix, &prefix, RIVALS_MAX, &keys, &count));
-    placement->rivals = ARENA_ARRAY(context->arena, struct gpu_rival, count + 1);
-    if (placement->rivals == NULL)
-        return FAIL(context->diag, NOMEM, "could not compare workers: no memory");
+    TRY(ALLOCATE(context->arena, placement->rivals, count + 1, context->diag));
     for (size_t i = 0; i < count; i++) {
         struct jobs_worker *rival = &placement->rivals[placement->rival_count].worker;
         TRY(rows__worker(context, str_from_pos(keys[i], prefix.size), rival));

@@ -334,9 +334,7 @@ status rows__keys(struct jobs_context *context, const struct key *prefix, const 
 {
     struct kv_cursor *cursor;
     struct str end;
-    *out = ARENA_ARRAY(context->arena, struct str, max);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list rows of jobs: no memory");
+    TRY(ALLOCATE(context->arena, *out, max, context->diag));
     TRY(kv_prefix_end(context->arena, key_str(prefix), context->diag, &end));
     TRY(kv_scan(context->view, context->arena, key_str(from), end, context->diag, &cursor));
     status result = collect(context, cursor, max, *out, out_count);

@@ -35,9 +35,7 @@ static status overlay_set(struct kv_overlay *overlay, struct str key, struct str
     struct row_path path;
     struct row_node *node = kv__map_find(&overlay->map, key, &path);
     if (node == NULL) {
-        node = ARENA_NEW(overlay->arena, struct row_node);
-        if (node == NULL)
-            return FAIL(diag, NOMEM, "could not extend an overlay: memory budget exhausted");
+        TRY(ALLOCATE(overlay->arena, node, 1, diag));
         node->key = key;
         kv__map_link(&overlay->map, &path, node);
     }

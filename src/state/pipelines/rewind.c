@@ -322,9 +322,7 @@ status streams_rewind(struct streams_context *context, struct str name, const st
     struct streams_pipeline *pipeline = &rewind.pipeline;
     TRY(streams_get(context, name, pipeline));
     TRY(read_request(&rewind, request));
-    rewind.tables = ARENA_ARRAY(context->catalog->arena, struct table_walk, TABLES_MAX + 1);
-    if (rewind.tables == NULL)
-        return FAIL(rewind.diag, NOMEM, "could not rewind a pipeline: no memory");
+    TRY(ALLOCATE(context->catalog->arena, rewind.tables, TABLES_MAX + 1, rewind.diag));
     TRY(undo_all(&rewind));
     TRY(roll_back(&rewind));
     rejections__undo(pipeline);

@@ -39,11 +39,6 @@ static status wrong(struct parser *parser, const char *why)
     return FAIL(parser->diag, INVALID, "an Avro schema is not valid: %s", why);
 }
 
-static status no_memory(struct parser *parser)
-{
-    return FAIL(parser->diag, NOMEM, "could not read an Avro schema: memory budget exhausted");
-}
-
 static status new_type(struct parser *parser, enum avro_kind kind, size_t parts,
                        struct avro_type **out)
 {
@@ -52,12 +47,10 @@ static status new_type(struct parser *parser, enum avro_kind kind, size_t parts,
         return wrong(parser, "it has too many types");
     struct avro_type *type = ARENA_NEW(parser->arena, struct avro_type);
     if (type == NULL)
-        return no_memory(parser);
+        return NO_MEMORY(parser->diag);
     type->kind = kind;
     type->part_count = parts;
-    type->parts = ARENA_ARRAY(parser->arena, struct avro_part, parts + 1);
-    if (type->parts == NULL)
-        return no_memory(parser);
+    TRY(ALLOCATE(parser->arena, type->parts, parts + 1, parser->diag));
     *out = type;
     return OK;
 }
@@ -88,7 +81,7 @@ static status full_name(struct parser *parser, struct str name, struct str space
     *out = name;
     if (str_find(name, '.') < 0 && space.size > 0)
         *out = arena_printf(parser->arena, "%.*s.%.*s", STR_ARG(space), STR_ARG(name));
-    return out->data == NULL ? no_memory(parser) : OK;
+    return out->data == NULL ? NO_MEMORY(parser->diag) : OK;
 }
 
 static const struct named *find_named(const struct parser *parser, struct str name)
@@ -128,7 +121,7 @@ static status add_named(struct parser *parser, const struct json *json, struct s
 {
     struct named *named = ARENA_NEW(parser->arena, struct named);
     if (named == NULL)
-        return no_memory(parser);
+        return NO_MEMORY(parser->diag);
     TRY(name_of(parser, json, space, &named->name));
     if (parser->named_count++ == NAMED_MAX)
         return wrong(parser, "it defines too many names");

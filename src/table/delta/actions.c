@@ -54,12 +54,12 @@ static status read_sidecar(struct reader *reader, const struct json *body, struc
     struct str key = delta_key_of_path(table, json_text(body, "path"), &reader->arena);
     files.kinds &= 1U << DELTA_ADD | 1U << DELTA_REMOVE;
     if (key.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     struct str location =
         arena_printf(&reader->arena, "%.*s/" DELTA_LOG "/_sidecars/%.*s", STR_ARG(table),
                      STR_ARG(str_from_pos(key, (size_t)(str_rfind(key, '/') + 1))));
     if (location.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     return files.kinds == 0 ? OK : read_parquet(&files, location, false, diag);
 }
 
@@ -77,7 +77,7 @@ static status take_action(struct reader *reader, enum delta_kind kind, const str
         action.key = delta_key_of_path(reading->store->location, path, &reader->arena);
         action.vector = json_get(body, "deletionVector");
         if (action.key.data == NULL)
-            return delta_exhausted(diag);
+            return NO_MEMORY(diag);
         if (action.key.size == 0 || str_find(action.key, '\0') >= 0 || !str_is_utf8(action.key))
             return FAIL(diag, INVALID, "an action %s has no valid path", delta_kind_name(kind));
         if (json_is_null(action.vector))
@@ -158,7 +158,7 @@ static status read_json(const struct delta_reading *reading, struct str location
     struct arena arena;
     struct str text;
     if (location.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     arena_init(&reader.arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     status result = store->reader.read(&store->reader, location, PIECE_BYTES, &arena, diag, &text);

@@ -152,7 +152,7 @@ static status store_files(struct checkpoint *checkpoint, struct arena *arena, st
         arena, "{\"version\":%" PRId64 ",\"size\":%" PRIu64 ",\"numOfAddFiles\":%" PRIu64 "}",
         version, checkpoint->actions, checkpoint->files);
     if (pieces == NULL || location.data == NULL || hint.data == NULL || text.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < file->piece_count; i++)
         pieces[i].bytes = file->pieces[i];
     status put = store->put_new(store, location, pieces, file->piece_count, diag);

@@ -97,11 +97,8 @@ static status note_rule(struct parser *parser, const struct delta_column *column
     for (size_t i = 0; i < COUNTOF(rules) && parser->columns->rule.size == 0; i++) {
         if (json_is_null(json_get(column->metadata, rules[i][0])))
             continue;
-        parser->columns->rule =
-            arena_printf(parser->arena, "the column %.*s %s",
-                         STR_ARG(str_cut(column->name, NAME_SHOWN)), rules[i][1]);
-        if (parser->columns->rule.data == NULL)
-            return delta_exhausted(parser->diag);
+        TRY(TEXT_PRINTF(parser->arena, parser->columns->rule, parser->diag, "the column %.*s %s",
+                        STR_ARG(str_cut(column->name, NAME_SHOWN)), rules[i][1]));
     }
     return OK;
 }
@@ -138,9 +135,8 @@ static status parse_inner(struct parser *parser, const struct json *type, struct
                           unsigned depth, struct delta_column *column)
 {
     column->physical = column->name;
-    path = arena_printf(parser->arena, "%.*s.%.*s", STR_ARG(path), STR_ARG(column->name));
-    if (path.data == NULL)
-        return delta_exhausted(parser->diag);
+    TRY(TEXT_PRINTF(parser->arena, path, parser->diag, "%.*s.%.*s", STR_ARG(path),
+                    STR_ARG(column->name)));
     (void)json_as_i32(json_get_str(parser->nested_ids, path), &column->delta_id);
     if (column->delta_id < 0)
         return refuse(parser, column, "has a negative id");
@@ -167,7 +163,7 @@ static status parse_type(struct parser *parser, const struct json *type, struct 
     struct delta_column *children =
         ARENA_ARRAY(parser->arena, struct delta_column, json_size(fields) + 2);
     if ((column->children = children) == NULL)
-        return delta_exhausted(parser->diag);
+        return NO_MEMORY(parser->diag);
     if (column->type.kind == SCHEMA_LIST) {
         column->child_count = 1;
         children[0] = (struct delta_column){.name = STR("element"), .is_nullable = true};
@@ -193,10 +189,7 @@ static status parse_partitions(struct parser *parser, const struct json *names)
     const struct json *item;
     if (json_size(names) > PARTITION_FIELDS_MAX)
         return FAIL(parser->diag, ILLEGAL_ARGUMENT, "a Delta table has too many partition columns");
-    columns->partitions =
-        ARENA_ARRAY(parser->arena, const struct delta_column *, json_size(names) + 1);
-    if (columns->partitions == NULL)
-        return delta_exhausted(parser->diag);
+    TRY(ALLOCATE(parser->arena, columns->partitions, json_size(names) + 1, parser->diag));
     for (struct json_iter iter = json_iter(names); json_next(&iter, NULL, &item);) {
         struct delta_column *column = columns->root.children;
         struct delta_column *end = column + columns->root.child_count;
@@ -239,7 +232,7 @@ status delta_columns_parse(const struct json *metadata, struct arena *arena, str
             out->rule =
                 arena_printf(arena, "the table has %.*s", STR_ARG(str_cut(key, NAME_SHOWN)));
     return out->rule.data == NULL
-               ? delta_exhausted(diag)
+               ? NO_MEMORY(diag)
                : parse_partitions(&parser, json_get(metadata, "partitionColumns"));
 }
 

@@ -31,7 +31,7 @@ status delta_each_entry(struct delta_store *store, const struct manifest_file *l
             break;
         struct str key = delta_key_of_location(store->location, entry.file.path, &one);
         if (entry.status_of != MANIFEST_DELETED)
-            result = key.data == NULL ? delta_exhausted(diag) : take(context, &entry, key);
+            result = key.data == NULL ? NO_MEMORY(diag) : take(context, &entry, key);
     }
 out:
     data_reader_close(reader);

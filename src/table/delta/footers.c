@@ -274,7 +274,7 @@ status delta_footer_read(struct delta_store *store, const struct delta_columns *
                           ARENA_ARRAY(arena, struct parquet_column, file->column_count + 1),
                           has_ids(&footer->root), diag};
     if (check.leaves == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < file->column_count; i++) {
         check.leaves[i] = file->columns[i];
         check.leaves[i].field_id = -1;

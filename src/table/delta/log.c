@@ -39,7 +39,7 @@ static status add_checkpoint(struct lister *lister, int64_t version, uint64_t of
     struct str *files = ARENA_ARRAY(lister->arena, struct str, count);
     if (files == NULL || !ARENA_GROW(lister->arena, listing->checkpoints, listing->checkpoint_count,
                                      lister->capacity))
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0, at = 0; i < lister->part_count; i++)
         if (lister->parts[i].of == of)
             files[at++] = lister->parts[i].location;
@@ -92,7 +92,7 @@ static status take_entry(void *context, const struct delta_entry *entry, struct 
                                        STR_ARG(lister->store->location), STR_ARG(entry->name));
     if (location.data == NULL ||
         !ARENA_GROW(lister->arena, lister->parts, lister->part_count, lister->part_capacity))
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     lister->parts[lister->part_count++] = (struct part){of, location};
     return part == of ? add_checkpoint(lister, version, of, diag) : OK;
 }
@@ -104,7 +104,7 @@ status delta_log_list(struct delta_store *store, struct arena *arena, struct dia
     struct str folder = arena_printf(arena, "%.*s/" DELTA_LOG, STR_ARG(store->location));
     *out = (struct delta_listing){.oldest = -1};
     if (folder.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(store->list(store, folder, take_entry, &lister, diag));
     out->newest = lister.last_commit;
     if (out->checkpoint_count > 0)
@@ -174,7 +174,7 @@ status delta_log_hint(struct delta_store *store, struct arena *arena, struct dia
     const struct json *json = NULL;
     *out = -1;
     if (hint.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if (is_ok(store->reader.read(&store->reader, hint, HINT_BYTES_MAX, arena, NULL, &hint)) &&
         is_ok(delta_parse(hint, arena, NULL, &json)))
         *out = json_i64_or(json, "version", -1);
@@ -189,7 +189,7 @@ static status follow_hint(struct delta_store *store, int64_t version, struct are
     int64_t hinted = -1;
     bool exists = false;
     if (file == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(delta_log_hint(store, arena, diag, &hinted));
     if (hinted < 0 || hinted > version || hinted > INT64_MAX / 2)
         return OK;

@@ -8,7 +8,7 @@ status delta_exists(struct delta_store *store, struct str location, struct diag 
 {
     uint64_t size = 0;
     if (location.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     status result = store->size(store, location, diag, &size);
     *out = is_ok(result);
     if (result.code != STATUS_NOT_FOUND)

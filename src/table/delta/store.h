@@ -59,16 +59,11 @@ struct delta_store {
 /* The budget of one arena in this folder. */
 #define DELTA_ARENA_BYTES_MAX ((size_t)2 << 30)
 
-static inline status delta_exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory for the Delta log of a table");
-}
-
 static inline status delta_put(struct delta_store *store, struct str location, struct str bytes,
                                struct diag *diag)
 {
     return location.data == NULL
-               ? delta_exhausted(diag)
+               ? NO_MEMORY(diag)
                : store->put_new(store, location, &(struct delta_piece){.bytes = bytes}, 1, diag);
 }
 

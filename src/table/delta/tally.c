@@ -48,8 +48,7 @@ status delta_tally_snapshot(struct delta_store *store, const struct json *snapsh
     *out = (struct delta_tally){.files = 0};
     TRY(delta_blame(snapshot_read_lines(&store->reader, snapshot, arena, diag, &all.lines, &count),
                     json_text(snapshot, "manifest-list"), diag));
-    if ((all.tallies = ARENA_ARRAY(arena, struct delta_tally, count + 1)) == NULL)
-        return delta_exhausted(diag);
+    TRY(ALLOCATE(arena, all.tallies, count + 1, diag));
     TRY(store->each(store, count, take_manifest, &all, diag));
     for (size_t i = 0; i < count; i++) {
         out->files += all.tallies[i].files;

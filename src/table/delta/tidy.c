@@ -47,18 +47,15 @@ static status flush(struct tidy *tidy, struct diag *diag)
 
 static status let_go(struct tidy *tidy, struct str name, struct diag *diag)
 {
-    tidy->batch[tidy->count] =
-        arena_printf(&tidy->names, "%.*s/%.*s", STR_ARG(tidy->folder), STR_ARG(name));
-    if (tidy->batch[tidy->count].data == NULL)
-        return delta_exhausted(diag);
+    TRY(TEXT_PRINTF(&tidy->names, tidy->batch[tidy->count], diag, "%.*s/%.*s",
+                    STR_ARG(tidy->folder), STR_ARG(name)));
     return ++tidy->count == AT_ONCE ? flush(tidy, diag) : OK;
 }
 
 static status sweep(struct tidy *tidy, const char *below, delta_take_entry *take, struct diag *diag)
 {
-    tidy->folder = arena_printf(tidy->arena, "%.*s%s", STR_ARG(tidy->store->location), below);
-    if (tidy->folder.data == NULL)
-        return delta_exhausted(diag);
+    TRY(TEXT_PRINTF(tidy->arena, tidy->folder, diag, "%.*s%s", STR_ARG(tidy->store->location),
+                    below));
     TRY(tidy->store->list(tidy->store, tidy->folder, take, tidy, diag));
     return flush(tidy, diag);
 }
@@ -139,7 +136,7 @@ static status sweep_table(struct tidy *tidy, const struct delta_segment *segment
     struct str now = arena_printf(tidy->arena, "%" PRId64, store->now_ms);
     int64_t swept_ms = 0;
     if (mark.data == NULL || now.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if ((delta_features_of(tidy->state.protocol) & DELTA_HAS(VECTORS)) == 0 &&
         !delta_is_on(&tidy->state, "delta.enableChangeDataFeed"))
         return OK;
@@ -188,7 +185,7 @@ status delta_tidy(struct delta_store *store, struct arena *arena, struct diag *d
                         .batch = ARENA_ARRAY(arena, struct str, AT_ONCE)};
     *out = (struct delta_tidied){.version = -1};
     if (tidy.batch == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     arena_init(&tidy.names, store->allocator, DELTA_ARENA_BYTES_MAX);
     status result = tidy_all(&tidy, diag);
     arena_deinit(&tidy.names);

@@ -108,7 +108,7 @@ status delta_partition_read(const struct delta_columns *columns, const struct js
         unsigned char *bytes = arena_alloc(arena, 16);
         text = arena_copy(arena, text);
         if (bytes == NULL || text.data == NULL)
-            return delta_exhausted(diag);
+            return NO_MEMORY(diag);
         if (text.size == 0 || !parse_value(column->type, text, bytes, &out[i]) ||
             !lake_value_from_datum(column->type, &out[i], &checked))
             return FAIL(diag, ILLEGAL_ARGUMENT,

@@ -67,14 +67,14 @@ status delta_vector_file(struct str table, const struct json *vector, struct are
         *out = key_of(str_slice(text, 0, text.size - UUID_DIGITS), uuid, arena);
     else
         return refuse(diag, "its storageType or its path is not valid");
-    return out->data != NULL ? OK : delta_exhausted(diag);
+    return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
 static status read_inline(struct str text, size_t size, struct diag *diag, struct positions *out)
 {
     uint8_t *bytes = arena_alloc(out->arena, text.size + 1);
     if (bytes == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if (!read_z85(text, bytes) || size > text.size / WORD_DIGITS * 4 ||
         memcmp(bytes, "\xD1\xD3\x39\x64", MAGIC_BYTES) != 0)
         return refuse(diag, "its inline text is not valid");
@@ -87,7 +87,7 @@ static status read_stored(struct delta_store *store, struct str key, int64_t off
     struct str location = delta_location_of_key(store->location, key, out->arena);
     struct str blob;
     if (location.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if (offset < 0 || offset > INT32_MAX || !delta_key_is_inside(key))
         return refuse(diag, "it lies outside its file, or outside the table's folder");
     status read = store->read_range(store, location, (uint64_t)offset, size + FRAME_BYTES,

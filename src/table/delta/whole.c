@@ -38,7 +38,7 @@ static status take_entry(void *context, const struct delta_entry *entry, struct 
         arena_printf(files->arena, "%.*s/%.*s", STR_ARG(files->folder), STR_ARG(entry->name));
     if (file.location.data == NULL ||
         !ARENA_GROW(files->arena, files->items, files->count, files->capacity))
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     files->items[files->count++] = file;
     return OK;
 }
@@ -49,7 +49,7 @@ static status list(struct delta_store *store, struct files *files, struct diag *
     files->folder = arena_printf(files->arena, "%.*s/" DELTA_LOG "%s", STR_ARG(store->location),
                                  files->are_staged ? "/" DELTA_STAGED : "");
     if (after.data == NULL || files->folder.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     return store->list_after == NULL
                ? store->list(store, files->folder, take_entry, files, diag)
                : store->list_after(store, files->folder, after, take_entry, files, diag);

@@ -166,7 +166,7 @@ static status take_file(void *context, const struct delta_entry *entry, struct d
     struct str key =
         arena_printf(&listing->scratch, "%.*s%.*s", STR_ARG(listing->folder), STR_ARG(entry->name));
     if (key.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if (str_find(entry->name, '/') >= 0) /* A1 */
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the file %.*s lies in a further folder, which only some engines read",
@@ -185,7 +185,7 @@ static status read_values(struct listing *listing, struct str name, struct diag 
     jw_object(&w);
     while (name.size > 0) {
         if (!hive_name_next(&name, &listing->scratch, &key, &value))
-            return delta_exhausted(diag);
+            return NO_MEMORY(diag);
         jw_key_str(&w, key);
         jw_str(&w, str_is(value, HIVE_NULL_PARTITION) ? STR("") : value);
     }
@@ -203,7 +203,7 @@ static status add_partition(struct listing *listing, const struct hive_adopted_p
     if (partition->name.size > 0) {
         folder = delta_key_of_location(draft->store->location, location, &listing->scratch);
         if (folder.data == NULL)
-            return delta_exhausted(draft->diag);
+            return NO_MEMORY(draft->diag);
         TRY(id_set_add(&listing->folders, delta_key_id(folder), draft->diag, NULL, &is_new));
         if (folder.size == 0 || !delta_key_is_inside(folder) || !is_new)
             return FAIL(draft->diag, ILLEGAL_ARGUMENT,
@@ -212,7 +212,7 @@ static status add_partition(struct listing *listing, const struct hive_adopted_p
         folder = arena_printf(&listing->scratch, "%.*s/", STR_ARG(folder));
     }
     if ((listing->folder = folder).data == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     TRY(read_values(listing, partition->name, draft->diag));
     return draft->store->list(draft->store, location, take_file, listing, draft->diag);
 }

@@ -38,8 +38,7 @@ static status read_timeline(struct follower *self, bool adopts)
     TRY(hudi_timeline_read(draft->store, draft->arena, draft->diag, &self->timeline));
     if (adopts)
         TRY(hudi_fence(draft->store, draft->arena, draft->diag, &self->timeline));
-    self->has = ARENA_ARRAY(draft->arena, bool, self->timeline.commit_count + 1);
-    return self->has == NULL ? delta_exhausted(draft->diag) : OK;
+    return ALLOCATE(draft->arena, self->has, self->timeline.commit_count + 1, draft->diag);
 }
 
 /* --- the state --- */

@@ -125,7 +125,7 @@ static status note_file(struct hudi_visitor *visitor, const struct hudi_file *fi
     }
     struct str key = arena_copy(reading->arena, file->key);
     if (key.data == NULL)
-        return delta_exhausted(visitor->diag);
+        return NO_MEMORY(visitor->diag);
     (void)hudi_file_parse(key, &group->base);
     group->size_bytes = size_bytes;
     group->is_twice = false;
@@ -153,8 +153,7 @@ static status read_commit(struct reading *reading, const struct hudi_instant *co
     TRY(hudi_commit_schema(json, diag, &schema));
     if (schema.size > 0 && str_cmp(commit->end, reading->schema_end) > 0) {
         reading->schema_end = commit->end;
-        if ((reading->groups->schema = arena_copy(reading->arena, schema)).data == NULL)
-            return delta_exhausted(diag);
+        TRY(TEXT_COPY(reading->arena, reading->groups->schema, schema, diag));
     }
     return hudi_commit_visit(json, &reading->visitor);
 }
@@ -174,7 +173,7 @@ static status note_log(struct reading *reading, const struct hudi_file *log, str
         return OK;
     group->log = arena_copy(reading->arena, log->key);
     group->log_end = arena_copy(reading->arena, end);
-    return group->log.data == NULL || group->log_end.data == NULL ? delta_exhausted(diag) : OK;
+    return group->log.data == NULL || group->log_end.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static status take_file(void *context, const struct delta_entry *entry, struct diag *diag)

@@ -61,7 +61,7 @@ static status define(struct converter *self, const struct json *type, struct str
     name = full_name(self, name, *space);
     if (name.data == NULL ||
         !ARENA_GROW(self->arena, self->named, self->named_count, self->named_capacity))
-        return delta_exhausted(self->diag);
+        return NO_MEMORY(self->diag);
     if (self->named_count < NAMED_MAX)
         self->named[self->named_count++] = (struct named){name, type};
     *space = str_slice(name, 0, (size_t)i64_max(str_rfind(name, '.'), 0));

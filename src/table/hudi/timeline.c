@@ -70,7 +70,7 @@ static status read_settings(struct delta_store *store, struct arena *arena, stru
     struct str file = arena_printf(arena, "%.*s/hoodie.properties", STR_ARG(folder)), text;
 
     if (folder.data == NULL || file.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(store->reader.read(&store->reader, file, SETTINGS_BYTES_MAX, arena, diag, &text));
     if (text.size == 0)
         return FAIL(diag, EXHAUSTED, "a writer is writing hoodie.properties");
@@ -80,7 +80,7 @@ static status read_settings(struct delta_store *store, struct arena *arena, stru
     out->folder = out->version == 6 ? folder
                                     : arena_printf(arena, "%.*s/%.*s", STR_ARG(folder),
                                                    STR_ARG(name.size > 0 ? name : STR("timeline")));
-    return out->folder.data == NULL ? delta_exhausted(diag) : OK;
+    return out->folder.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 /* --- instants --- */
@@ -125,7 +125,7 @@ static status take_instant(void *context, const struct delta_entry *entry, struc
         return OK;
     struct str state = one.file = arena_copy(listing->arena, entry->name);
     if (one.file.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     if (!str_split(&state, '.', &one.end) || !str_split(&state, '.', &action) ||
         !str_split(&one.end, '_', &one.begin) || !is_time(one.begin))
         return OK;
@@ -141,14 +141,14 @@ static status take_instant(void *context, const struct delta_entry *entry, struc
             return OK;
         if (!ARENA_GROW(listing->arena, timeline->pending, timeline->pending_count,
                         listing->pending_capacity))
-            return delta_exhausted(diag);
+            return NO_MEMORY(diag);
         timeline->pending[timeline->pending_count++] = one.begin;
     } else if (state.size == 0 && str_is(action, "restore")) {
         buf_append(&listing->completed, &one.begin, sizeof(one.begin));
     } else if (state.size == 0 && is_one_of(action, writes)) {
         if (!ARENA_GROW(listing->arena, timeline->commits, timeline->commit_count,
                         listing->commit_capacity))
-            return delta_exhausted(diag);
+            return NO_MEMORY(diag);
         timeline->commits[timeline->commit_count++] = one;
     }
     return OK;
@@ -273,7 +273,7 @@ status hudi_commit_read(struct delta_store *store, const struct hudi_timeline *t
     struct str bytes;
 
     if (file.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(store->reader.read(&store->reader, file, COMMIT_BYTES_MAX, arena, diag, &bytes));
     status parsed = parse_commit(bytes, arena, diag, out);
     /* In a local folder a commit is not written at once. */

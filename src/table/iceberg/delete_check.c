@@ -95,8 +95,7 @@ static status take_live_file(struct check *check, const struct manifest_entry *e
     if (doubt == NULL || entry->status_of == MANIFEST_DELETED || check->revived.size > 0 ||
         entry->sequence_number > doubt->sequence_number)
         return OK;
-    check->revived = arena_copy(check->arena, entry->path);
-    return check->revived.data != NULL ? OK : FAIL(check->diag, NOMEM, "no memory for a path");
+    return TEXT_COPY(check->arena, check->revived, entry->path, check->diag);
 }
 
 static status read_manifest(struct check *check, const struct manifest_file *line, take_entry *take)

@@ -41,9 +41,7 @@ static status bind_parts(struct arena *arena, const struct table *table, const s
                          struct diag *diag, struct manifest_spec *made)
 {
     made->part_count = spec->field_count;
-    made->parts = ARENA_ARRAY(arena, struct manifest_part, spec->field_count);
-    if (made->parts == NULL)
-        return FAIL(diag, NOMEM, "could not read a partition spec: memory budget exhausted");
+    TRY(ALLOCATE(arena, made->parts, spec->field_count, diag));
     for (size_t i = 0; i < spec->field_count; i++) {
         const struct spec_field *field = &spec->fields[i];
         const struct schema_field *column = NULL;

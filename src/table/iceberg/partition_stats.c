@@ -36,11 +36,6 @@ struct partition_stats {
     struct buf key;
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not count a table's partitions: memory budget exhausted");
-}
-
 /* --- the fields of all specs --- */
 
 static struct manifest_part *find_part(struct manifest_spec *all, int32_t id)
@@ -81,9 +76,7 @@ static status join_specs(struct partition_stats *stats, const struct table *tabl
         room += table->specs[i].field_count;
     if (room == 0)
         return FAIL(diag, UNSUPPORTED, "a table without partitions has no partition statistics");
-    stats->all.parts = ARENA_ARRAY(stats->arena, struct manifest_part, room);
-    if (stats->all.parts == NULL)
-        return no_memory(diag);
+    TRY(ALLOCATE(stats->arena, stats->all.parts, room, diag));
     for (size_t i = 0; i < table->spec_count; i++) {
         struct manifest_spec *spec;
         TRY(manifest_spec_make(stats->arena, table, table->specs[i].id, diag, &spec));
@@ -106,17 +99,15 @@ status partition_stats_open(struct arena *arena, const struct table *table, stru
 {
     struct partition_stats *stats = ARENA_NEW(arena, struct partition_stats);
     if (stats == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     stats->arena = arena;
     stats->slot_count = SLOTS_MIN;
-    stats->slots = ARENA_ARRAY(arena, struct row *, SLOTS_MIN);
-    if (stats->slots == NULL)
-        return no_memory(diag);
+    TRY(ALLOCATE(arena, stats->slots, SLOTS_MIN, diag));
     stats->table = table;
     TRY(join_specs(stats, table, diag));
     buf_init(&stats->key, arena, KEY_BYTES_MAX);
     if (!new_values(stats, &stats->read))
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     *out = stats;
     return OK;
 }
@@ -207,10 +198,10 @@ static status find_row(struct partition_stats *stats, const struct data_file *fi
     if (*slot == NULL) {
         *slot = keep(stats, read);
         if (*slot == NULL)
-            return no_memory(diag);
+            return NO_MEMORY(diag);
         *out = *slot;
         stats->count++;
-        return stats->count * 2 < stats->slot_count || grow(stats) ? OK : no_memory(diag);
+        return stats->count * 2 < stats->slot_count || grow(stats) ? OK : NO_MEMORY(diag);
     }
     *out = *slot;
     return OK;
@@ -350,7 +341,7 @@ static status write_rows(struct partition_stats *stats, struct avro_writer *writ
     struct row **rows = ARENA_ARRAY(stats->arena, struct row *, stats->count);
     size_t count = 0;
     if (rows == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < stats->slot_count; i++)
         if (stats->slots[i] != NULL)
             rows[count++] = stats->slots[i];

@@ -18,11 +18,6 @@ void positions_init(struct positions *set, struct arena *arena)
     *set = (struct positions){.arena = arena};
 }
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not keep a set of row positions: memory budget exhausted");
-}
-
 /* --- containers --- */
 
 /* The first container whose key is not below `key`. */
@@ -227,7 +222,7 @@ status positions_add_range(struct positions *set, uint64_t first, uint64_t last,
         uint64_t end = u64_min(last, first | (CONTAINER_POSITIONS - 1));
         struct positions_container *container = container_need(set, first >> 16);
         if (container == NULL || !add_run(set, container, first & 0xFFFF, end & 0xFFFF))
-            return no_memory(diag);
+            return NO_MEMORY(diag);
         first = end + 1;
     }
     return OK;

@@ -22,11 +22,6 @@ static status damaged(struct diag *diag, const char *why)
     return FAIL(diag, INVALID, "a Puffin file is damaged: %s", why);
 }
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not read a Puffin file: memory budget exhausted");
-}
-
 /* --- reading --- */
 
 static status find_footer(struct str file, struct diag *diag, struct str *out_json,
@@ -58,7 +53,7 @@ static status read_properties(struct arena *arena, const struct json *object, st
     struct puffin_property *all = ARENA_ARRAY(arena, struct puffin_property, json_size(object));
     const struct json *value = NULL;
     if (all == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     for (struct puffin_property *at = all; json_next(&iter, &at->key, &value); at++) {
         if (!json_as_str(value, &at->value))
             return damaged(diag, "a property is not a string");
@@ -73,7 +68,7 @@ static status read_fields(struct arena *arena, const struct json *array, struct 
 {
     int32_t *fields = ARENA_ARRAY(arena, int32_t, json_size(array));
     if (fields == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < json_size(array); i++) {
         if (!json_as_i32(json_at(array, i), &fields[i]))
             return damaged(diag, "a field id of a blob is not a number");
@@ -121,9 +116,7 @@ status puffin_open(struct arena *arena, struct str file, struct diag *diag, stru
     TRY(json_parse(arena, text, &limits, diag, &footer));
     TRY(json_need_array(footer, "blobs", "a Puffin file", diag, &blobs));
     *out = (struct puffin){.file = file, .blob_count = json_size(blobs)};
-    out->blobs = ARENA_ARRAY(arena, struct puffin_blob, out->blob_count);
-    if (out->blobs == NULL)
-        return no_memory(diag);
+    TRY(ALLOCATE(arena, out->blobs, out->blob_count, diag));
     struct json_iter iter = json_iter(blobs);
     const struct json *blob = NULL;
     for (size_t i = 0; json_next(&iter, NULL, &blob); i++)
@@ -150,7 +143,7 @@ status puffin_read(const struct puffin *puffin, const struct puffin_blob *blob, 
         return damaged(diag, "a blob has no content size, or would become too large");
     char *plain = arena_alloc(arena, size);
     if (plain == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     if (ZSTD_decompress(plain, size, packed.data, packed.size) != size)
         return damaged(diag, "a blob cannot be unpacked");
     *out = (struct str){plain, size};

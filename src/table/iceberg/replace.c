@@ -363,9 +363,7 @@ static status filter_deletes(struct run *run, const struct manifest_file *lines,
 static status collect_missing(struct run *run, struct arena *arena, struct replaced *out)
 {
     const struct paths *removed = &run->removed;
-    out->gone = ARENA_ARRAY(arena, const struct replace_file *, removed->count);
-    if (out->gone == NULL)
-        return FAIL(run->diag, NOMEM, "could not replace files: memory budget exhausted");
+    TRY(ALLOCATE(arena, out->gone, removed->count, run->diag));
     for (size_t i = 0; i < removed->count; i++)
         if (!removed->found[i] || removed->differs[i])
             out->gone[out->gone_count++] = &removed->files[i];

@@ -34,11 +34,6 @@ struct run {
     size_t part_count;
 };
 
-static status exhausted(const struct run *run)
-{
-    return FAIL(run->diag, NOMEM, "could not rewrite manifests: memory budget exhausted");
-}
-
 /* --- which manifests --- */
 
 static int compare_kinds(const struct part *a, const struct part *b)
@@ -176,16 +171,14 @@ static status read_entry(struct run *run, struct data_reader *reader, struct are
 {
     struct sortable *made = ARENA_NEW(arena, struct sortable);
     if (made == NULL)
-        return exhausted(run);
+        return NO_MEMORY(run->diag);
     TRY(data_reader_next(reader, arena, run->diag, &made->entry, out_found));
     if (!*out_found || made->entry.status_of == MANIFEST_DELETED)
         return OK;
     made->entry.status_of = MANIFEST_EXISTING;
     made->spec = spec;
     made->index = entries->size / sizeof(struct sortable *);
-    made->values = ARENA_ARRAY(arena, struct manifest_value, spec->part_count);
-    if (made->values == NULL)
-        return exhausted(run);
+    TRY(ALLOCATE(arena, made->values, spec->part_count, run->diag));
     for (size_t i = 0; i < spec->part_count; i++)
         TRY(manifest_value_of(spec, i, &made->entry.file, run->diag, &made->values[i]));
     buf_append(entries, (const void *)&made, sizeof(made));
@@ -265,9 +258,7 @@ static status rewrite_chosen(struct run *run, struct arena *arena)
 
 static status find_parts(struct run *run, const struct manifest_file *lines, size_t count)
 {
-    run->parts = ARENA_ARRAY(run->arena, struct part, count);
-    if (run->parts == NULL)
-        return exhausted(run);
+    TRY(ALLOCATE(run->arena, run->parts, count, run->diag));
     for (size_t i = 0; i < count; i++)
         if (lines[i].added_files + lines[i].existing_files > 0)
             TRY(make_part(run, &lines[i], i, &run->parts[run->part_count++]));
@@ -313,9 +304,7 @@ static status rewrite(struct run *run, struct rewritten_manifests *out)
     arena_deinit(&arena);
     TRY(result);
     ASSERT(count_written(run) == run->writer.entries_processed);
-    out->replaced = ARENA_ARRAY(run->arena, struct str, run->part_count);
-    if (out->replaced == NULL)
-        return exhausted(run);
+    TRY(ALLOCATE(run->arena, out->replaced, run->part_count, run->diag));
     qsort(run->parts, run->part_count, sizeof(*run->parts), by_index);
     for (size_t i = 0; i < run->part_count; i++) {
         const struct manifest_file *line = run->parts[i].line;

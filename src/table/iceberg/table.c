@@ -9,11 +9,6 @@
 
 #include <stdlib.h>
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to read a table's metadata");
-}
-
 static int32_t id_or(const struct json *object, const char *key, int32_t missing)
 {
     (void)json_as_i32(json_get(object, key), &missing);
@@ -64,7 +59,7 @@ static status read_specs(struct table *table, const struct json *metadata, struc
     struct json_iter iter = json_iter(list);
     struct spec *specs = ARENA_ARRAY(arena, struct spec, json_size(list) + 1);
     if (specs == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     while (json_next(&iter, NULL, &json)) {
         struct spec *spec;
         TRY(spec_parse(arena, json, diag, &spec));
@@ -88,7 +83,7 @@ static status read_snapshots(struct table *table, const struct json *metadata, s
     struct json_iter iter = json_iter(list);
     struct table_snapshot *all = ARENA_ARRAY(arena, struct table_snapshot, json_size(list) + 1);
     if (all == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     while (json_next(&iter, NULL, &json)) {
         struct table_snapshot *snapshot = &all[table->snapshot_count++];
         const struct json *summary = json_get(json, "summary");
@@ -113,7 +108,7 @@ status table_parse(const struct json *metadata, struct arena *arena, struct diag
 {
     struct table *table = ARENA_NEW(arena, struct table);
     if (table == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *table = (struct table){
         .format_version = id_or(metadata, "format-version", 0),
         .uuid = json_text(metadata, "table-uuid"),
@@ -147,7 +142,7 @@ status table_with_schema(const struct table *table, const struct json *schema, s
 {
     struct table *changed = ARENA_NEW(arena, struct table);
     if (changed == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *changed = *table;
     TRY(set_schema(changed, schema, arena, diag));
     *out = changed;

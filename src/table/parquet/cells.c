@@ -17,11 +17,6 @@ static status damaged(struct diag *diag, const char *why)
     return FAIL(diag, INVALID, "a Parquet file is damaged: %s", why);
 }
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory for a page of a Parquet file");
-}
-
 status parquet_open_source(struct parquet_source *source, struct arena *arena, struct diag *diag,
                            struct parquet_file *out)
 {
@@ -57,7 +52,7 @@ static status unpack(int64_t codec, struct str packed, int64_t size, struct aren
                     (long long)codec);
     char *plain = arena_alloc(arena, (size_t)size + 1);
     if (plain == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *out = (struct str){plain, (size_t)size};
     if (codec == CODEC_SNAPPY)
         TRY(snappy_size(packed, diag, &announced));
@@ -94,7 +89,7 @@ static status read_dictionary(struct parquet_cells *cells, const struct thrift_v
                &plain));
     dictionary->items = arena_alloc(cells->arena, (dictionary->count + 1) * sizeof(cells->value));
     if (dictionary->items == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     return decode_values(plain, ENCODING_PLAIN, cells->physical, dictionary, cells->arena, diag,
                          dictionary);
 }
@@ -154,7 +149,7 @@ static status decode_page(struct parquet_cells *cells, const struct page *page, 
     cells->definitions = arena_zalloc(&cells->page, page->count + 1);
     cells->repetitions = arena_zalloc(&cells->page, page->count + 1);
     if (cells->definitions == NULL || cells->repetitions == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     if ((leaf->repetition > 0 &&
          !decode_levels(page->repetitions, leaf->repetition, cells->repetitions, page->count)) ||
         (leaf->definition > 0 &&
@@ -165,7 +160,7 @@ static status decode_page(struct parquet_cells *cells, const struct page *page, 
     cells->values = (struct parquet_values){
         arena_alloc(&cells->page, (present + 1) * sizeof(cells->value)), present};
     if (cells->values.items == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(decode_values(page->values, page->encoding, cells->physical, &cells->dictionary,
                       &cells->page, diag, &cells->values));
     cells->left -= (int64_t)page->count;

@@ -27,11 +27,6 @@ struct places {
     int64_t values;
 };
 
-static status exhausted(const struct indexer *indexer)
-{
-    return FAIL(indexer->diag, NOMEM, "no memory for the offset index of a Parquet file");
-}
-
 static status damaged(const struct indexer *indexer)
 {
     return FAIL(indexer->diag, INVALID, "the pages of a Parquet file do not fit their chunk");
@@ -45,7 +40,7 @@ static status add_place(struct indexer *indexer, int64_t offset, int64_t size, i
     struct thrift_value *fields = ARENA_ARRAY(&indexer->scratch, struct thrift_value, PLACE_KNOWN);
     if (fields == NULL ||
         !ARENA_GROW(&indexer->scratch, places->items, places->count, places->capacity))
-        return exhausted(indexer);
+        return NO_MEMORY(indexer->diag);
     if (values <= 0 || values > INT32_MAX || size > INT32_MAX)
         return damaged(indexer);
     fields[0] = thrift_of_int(PLACE_OFFSET, THRIFT_I64, offset);
@@ -120,7 +115,7 @@ static status index_chunk(struct indexer *indexer, size_t group, size_t column,
     thrift_write(&indexer->tail, &index);
     struct thrift_value *fields = copy_parts(indexer, chunk, 2);
     if (fields == NULL)
-        return exhausted(indexer);
+        return NO_MEMORY(indexer->diag);
     fields[chunk->count++] =
         thrift_of_int(CHUNK_OFFSET_INDEX, THRIFT_I64, file->footer_offset + before);
     fields[chunk->count++] =
@@ -150,7 +145,7 @@ static status index_file(struct indexer *indexer, struct str *out)
         struct thrift_value *chunks =
             groups == NULL ? NULL : own_list(indexer, &groups[i], GROUP_COLUMNS);
         if (chunks == NULL)
-            return exhausted(indexer);
+            return NO_MEMORY(indexer->diag);
         for (size_t k = 0; k < file->column_count && !indexer->gives_up; k++)
             TRY(index_chunk(indexer, i, k, &chunks[k]));
     }

@@ -155,9 +155,7 @@ static status read_group(struct assembly *assembly, size_t group, struct arena *
     status result = OK;
     if (key.nulls == key.values)
         return OK;
-    assembly->cells = ARENA_ARRAY(arena, struct parquet_cells, file->column_count);
-    if (assembly->cells == NULL)
-        return FAIL(assembly->diag, NOMEM, "no memory for a row group of a Parquet file");
+    TRY(ALLOCATE(arena, assembly->cells, file->column_count, assembly->diag));
     buf_init(&assembly->text, arena, PARQUET_RECORD_BYTES_MAX);
     for (size_t i = 0; i < assembly->field_count && is_ok(result); i++)
         result = open_leaves(assembly, assembly->fields[i], group, arena);

@@ -23,11 +23,6 @@ struct scan_chain {
     struct scan_chain *next;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not read the delete files of a table: memory budget exhausted");
-}
-
 /* --- one delete file --- */
 
 static bool copy_bound(struct arena *arena, bool has, struct str *bound)
@@ -104,7 +99,7 @@ status scan_delete_read(const struct scan_file *file, const struct schema *schem
     struct scan_delete *made = ARENA_NEW(arena, struct scan_delete);
     ASSERT(entry->content != MANIFEST_FILE_DATA);
     if (made == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *made = (struct scan_delete){.content = entry->content,
                                  .is_vector = entry->has_content_offset ||
                                               str_eq_nocase(entry->format, STR("puffin")),
@@ -113,12 +108,12 @@ status scan_delete_read(const struct scan_file *file, const struct schema *schem
                                  .key = file->partition};
     *out = made;
     if (entry->content == MANIFEST_FILE_POSITION_DELETES)
-        return read_paths(entry, arena, made) ? OK : exhausted(diag);
+        return read_paths(entry, arena, made) ? OK : NO_MEMORY(diag);
     if (!file->spec->is_partitioned) {
         made->scope = KEYS_OF_TABLE;
         made->key = (struct hash128){0, 0};
     }
-    return read_columns(entry, schema, arena, made) ? OK : exhausted(diag);
+    return read_columns(entry, schema, arena, made) ? OK : NO_MEMORY(diag);
 }
 
 /* --- the index --- */
@@ -170,7 +165,7 @@ status scan_deletes_add(struct scan_deletes *deletes, struct scan_delete *file, 
     }
     chain = ARENA_NEW(deletes->arena, struct scan_chain);
     if (chain == NULL || (deletes->chain_count >= deletes->bucket_count && !grow(deletes)))
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     chain->first = file;
     link_in(deletes->buckets, deletes->bucket_count, chain);
     deletes->chain_count++;

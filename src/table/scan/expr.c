@@ -32,11 +32,6 @@ static const struct {
 const struct scan_expr scan_expr_true = {.kind = SCAN_TRUE};
 const struct scan_expr scan_expr_false = {.kind = SCAN_FALSE};
 
-static status exhausted(struct scan_binder *binder)
-{
-    return FAIL(binder->diag, NOMEM, "could not read a filter: memory budget exhausted");
-}
-
 const struct scan_expr *scan_expr_join(struct arena *arena, enum scan_expr_kind kind,
                                        const struct scan_expr *left, const struct scan_expr *right)
 {
@@ -153,7 +148,7 @@ static status name_transform(struct scan_binder *binder, struct str function, in
     if (width > 0)
         text = arena_printf(binder->arena, "%.*s[%lld]", STR_ARG(function), (long long)width);
     if (text.data == NULL)
-        return exhausted(binder);
+        return NO_MEMORY(binder->diag);
     *out = lake_transform_parse(text);
     if (out->kind == LAKE_OTHER || out->kind == LAKE_VOID)
         return FAIL(binder->diag, UNSUPPORTED,
@@ -209,11 +204,11 @@ static status add_predicate(struct scan_binder *binder, const struct scan_predic
                     SCAN_PREDICATES_MAX);
     if (!ARENA_GROW(binder->arena, binder->predicates, binder->predicate_count,
                     binder->predicate_capacity))
-        return exhausted(binder);
+        return NO_MEMORY(binder->diag);
     struct scan_predicate *predicate = ARENA_NEW(binder->arena, struct scan_predicate);
     struct scan_expr *expr = ARENA_NEW(binder->arena, struct scan_expr);
     if (predicate == NULL || expr == NULL)
-        return exhausted(binder);
+        return NO_MEMORY(binder->diag);
     *predicate = *made;
     predicate->index = binder->predicate_count;
     binder->predicates[binder->predicate_count++] = predicate;
@@ -256,7 +251,7 @@ static status complete_time(struct scan_binder *binder, struct lake_type type,
         !lake_date_parse(text, &days))
         return OK;
     text = arena_printf(binder->arena, "\"%.*sT00:00:00\"", STR_ARG(text));
-    return text.data == NULL ? exhausted(binder)
+    return text.data == NULL ? NO_MEMORY(binder->diag)
                              : json_parse(binder->arena, text, &limits, binder->diag, literal);
 }
 
@@ -274,7 +269,7 @@ static status make_comparison(struct scan_binder *binder, struct scan_predicate 
     struct lake_value *value = ARENA_NEW(binder->arena, struct lake_value);
     enum lake_fit fit;
     if (value == NULL)
-        return exhausted(binder);
+        return NO_MEMORY(binder->diag);
     bool prefix = made->test.op == SCAN_STARTS_WITH || made->test.op == SCAN_NOT_STARTS_WITH;
     if (prefix && made->test.type.kind != SCHEMA_STRING)
         return FAIL(binder->diag, ILLEGAL_ARGUMENT,
@@ -303,7 +298,7 @@ static status make_set(struct scan_binder *binder, struct scan_predicate *made,
     const struct json *item;
     size_t count = 0;
     if (values == NULL)
-        return exhausted(binder);
+        return NO_MEMORY(binder->diag);
     while (json_next(&iter, NULL, &item)) {
         enum lake_fit fit;
         TRY(parse_literal(binder, made->test.type, item, &values[count], &fit));
@@ -403,7 +398,7 @@ static status parse_pair(struct scan_binder *binder, const struct json *json,
     TRY(parse(binder, json_get(json, "left"), negated, &left));
     TRY(parse(binder, json_get(json, "right"), negated, &right));
     *out = scan_expr_join(binder->arena, negated ? other : kind, left, right);
-    return *out == NULL ? exhausted(binder) : OK;
+    return *out == NULL ? NO_MEMORY(binder->diag) : OK;
 }
 
 static status parse(struct scan_binder *binder, const struct json *json, bool negated,

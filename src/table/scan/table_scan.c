@@ -6,11 +6,6 @@
 
 enum { MANIFEST_ARENA_BYTES = 1 << 30, EXPECTED_BYTES = 32 << 20, KEPT_BYTES = 1 << 20 };
 
-static status exhausted(const struct table_scan *scan)
-{
-    return FAIL(scan->diag, NOMEM, "could not read the files of a table: memory budget exhausted");
-}
-
 void table_scan_init(struct table_scan *scan, const struct table_scan_options *options,
                      struct arena *arena, struct diag *diag)
 {
@@ -52,7 +47,7 @@ static status judge(struct table_scan *scan, const struct manifest_file *line,
         if (scan->ranges == NULL)
             scan->ranges = ARENA_ARRAY(scan->arena, struct scan_range, SCAN_PARTS_MAX);
         if (scan->ranges == NULL)
-            return exhausted(scan);
+            return NO_MEMORY(scan->diag);
         size_t count = scan_manifest_ranges(*out_spec, &line->partitions, scan->ranges);
         if (!scan_partitions_may_list(options->partitions, *out_spec, scan->ranges, count))
             *out = OUTSIDE;
@@ -105,7 +100,7 @@ status table_scan_add(struct table_scan *scan, const struct manifest_file *line,
         return OK;
     if (!keep_line(scan, &manifest) ||
         !ARENA_GROW(scan->arena, list->items, list->count, list->capacity))
-        return exhausted(scan);
+        return NO_MEMORY(scan->diag);
     list->items[list->count++] = manifest;
     list->files += files;
     scan->unread_deletes += !is_streamed;
@@ -169,7 +164,7 @@ static status find_residual(struct table_scan *scan, struct scan_file *file)
         scan->residual = scan_filter_residual(filter, file->spec, file->slots, &scan->open_arena);
     scan->residual_of = file->partition;
     file->residual = scan->residual;
-    return file->residual == NULL ? exhausted(scan) : OK;
+    return file->residual == NULL ? NO_MEMORY(scan->diag) : OK;
 }
 
 static status wants_data(struct table_scan *scan, struct scan_file *file, bool *out)
@@ -195,7 +190,7 @@ static status wants_delete(struct table_scan *scan, struct scan_file *file, stru
     if (filter != NULL) {
         file->residual = scan_filter_residual(filter, file->spec, file->slots, scratch);
         if (file->residual == NULL)
-            return exhausted(scan);
+            return NO_MEMORY(scan->diag);
         *out &= file->residual->kind != SCAN_FALSE;
     }
     *out |= is_always_taken(scan, file->spec, false);

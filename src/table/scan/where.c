@@ -17,11 +17,6 @@ struct where {
     size_t nesting; /* AND, OR, NOT and parentheses so far */
 };
 
-static status exhausted(const struct where *where)
-{
-    return FAIL(where->diag, NOMEM, "no memory to read a condition");
-}
-
 /* --- words and signs --- */
 
 static bool is_word(char c)
@@ -113,7 +108,7 @@ static status as_json_string(struct where *where, const struct buf *text, struct
     buf_init(&json, where->arena, TEXT_BYTES_MAX * 8);
     json_write_string(&json, buf_view(text));
     *out = buf_view(&json);
-    return text->failed != STATUS_OK || json.failed != STATUS_OK ? exhausted(where) : OK;
+    return text->failed != STATUS_OK || json.failed != STATUS_OK ? NO_MEMORY(where->diag) : OK;
 }
 
 /* --- columns and values --- */
@@ -173,7 +168,7 @@ static status parse_number(struct where *where, struct str *out)
     *out = buf_view(&number);
     if (!good || (where->rest.size > 0 && is_word(where->rest.data[0])))
         return expected(where, "a value ('text', a number, TRUE or FALSE)");
-    return number.failed != STATUS_OK ? exhausted(where) : OK;
+    return number.failed != STATUS_OK ? NO_MEMORY(where->diag) : OK;
 }
 
 static status parse_text(struct where *where, struct buf *out)
@@ -202,7 +197,7 @@ static status parse_value(struct where *where, struct str *out)
 static status made(const struct where *where, struct str text, struct str *out)
 {
     *out = text;
-    return text.data == NULL ? exhausted(where) : OK;
+    return text.data == NULL ? NO_MEMORY(where->diag) : OK;
 }
 
 static status compare(struct where *where, const char *type, struct str column, struct str value,
@@ -256,7 +251,7 @@ static status parse_set(struct where *where, struct str column, struct str *out)
     *out = buf_view(&set);
     if (!take(where, ")"))
         return expected(where, ", or )");
-    return set.failed != STATUS_OK ? exhausted(where) : OK;
+    return set.failed != STATUS_OK ? NO_MEMORY(where->diag) : OK;
 }
 
 static status parse_between(struct where *where, struct str column, struct str *out)

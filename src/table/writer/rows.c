@@ -103,9 +103,7 @@ static status read_spec(struct rows_batch *batch, struct diag *diag)
     if (spec == NULL)
         return FAIL(diag, UNSUPPORTED, "cannot write a table without a default partition spec");
     batch->spec_id = spec->id;
-    batch->parts = ARENA_ARRAY(&batch->arena, struct rows_term, spec->field_count);
-    if (batch->parts == NULL)
-        return FAIL(diag, NOMEM, "could not hold a partition spec");
+    TRY(ALLOCATE(&batch->arena, batch->parts, spec->field_count, diag));
     for (size_t i = 0; i < spec->field_count; i++) {
         const struct spec_field *field = &spec->fields[i];
         struct rows_term *term = &batch->parts[batch->part_count++];
@@ -128,9 +126,7 @@ static status read_order(struct rows_batch *batch, struct diag *diag)
     if (batch->sort_order == NULL)
         return OK;
     TRY(sort_parse(&batch->arena, batch->sort_order, diag, &order));
-    batch->sorts = ARENA_ARRAY(&batch->arena, struct rows_term, order->field_count);
-    if (batch->sorts == NULL)
-        return FAIL(diag, NOMEM, "could not hold a sort order");
+    TRY(ALLOCATE(&batch->arena, batch->sorts, order->field_count, diag));
     for (size_t i = 0; i < order->field_count; i++) {
         const struct sort_field *field = &order->fields[i];
         batch->sorts[i].is_descending = str_eq_nocase(field->direction, STR("desc"));

@@ -23,11 +23,6 @@ struct finisher {
     size_t file_count;
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not make the files of a batch: out of memory");
-}
-
 /* --- the schema --- */
 
 static status write_schema(const struct finisher *f, struct str *out)
@@ -126,7 +121,7 @@ static status make_file(struct finisher *f, const struct rows_partition *partiti
     struct parquet_made made;
     struct parquet_file opened;
     if (groups == NULL)
-        return no_memory(f->diag);
+        return NO_MEMORY(f->diag);
     for (size_t i = 0; i < count; i++, group = group->next)
         groups[i] = (struct parquet_group){group->rows, group->chunks};
     struct parquet_content content = {f->fields, f->field_count, groups, count,
@@ -148,7 +143,7 @@ static status make_file(struct finisher *f, const struct rows_partition *partiti
     if (batch->options.tells_places)
         file->numbers = (const uint32_t *)(const void *)partition->numbers.data + first_row;
     if (!keep_file(f, &made, partition->size_bytes <= JOINED_BYTES_MAX, file))
-        return no_memory(f->diag);
+        return NO_MEMORY(f->diag);
     f->file_count++;
     arena_rewind(f->scratch, KEPT_BYTES);
     return OK;
@@ -161,7 +156,7 @@ static status finish_partition(struct finisher *f, struct rows_partition *partit
         rows__sort(batch, partition);
     rows__close_group(batch, partition);
     if (batch->writer.failed)
-        return no_memory(f->diag);
+        return NO_MEMORY(f->diag);
     const struct rows_group *first = partition->first;
     uint64_t left_bytes = partition->size_bytes;
     size_t count = 0, first_row = 0, rows = 0;
@@ -197,7 +192,7 @@ status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag 
     f.files = ARENA_ARRAY(f.arena, struct rows_file, files_max);
     f.fields = ARENA_ARRAY(f.arena, struct parquet_field, batch->schema.node_count + 1);
     if (f.files == NULL || f.fields == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     uuid_format(uuid, f.uuid);
     const struct json *stored_names = NULL;
     TRY(table_stored_names(batch->options.metadata, f.arena, diag, &stored_names));

@@ -22,11 +22,6 @@ struct grower {
     struct diag *diag;
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not change the schema of a table: out of memory");
-}
-
 /* --- names --- */
 
 /* Takes a character, as a small letter if it is a Latin, Greek or Cyrillic one. */
@@ -127,7 +122,7 @@ static status add(const struct grower *g, struct rows_node *parent, struct str n
                   struct lake_type type, struct rows_node **out)
 {
     *out = rows__node_add(g->schema, parent, name, type);
-    return *out == NULL ? no_memory(g->diag) : check_new(g, *out);
+    return *out == NULL ? NO_MEMORY(g->diag) : check_new(g, *out);
 }
 
 static void set_type(const struct grower *g, struct rows_node *node, struct lake_type type)
@@ -220,7 +215,7 @@ static bool merge_children(const struct grower *g, struct rows_node *node, const
 status rows__grow_by_type(struct rows_schema *schema, const struct json *type, struct diag *diag)
 {
     const struct grower g = {.schema = schema};
-    return merge_children(&g, schema->root, type) ? OK : no_memory(diag);
+    return merge_children(&g, schema->root, type) ? OK : NO_MEMORY(diag);
 }
 
 /* --- by values --- */

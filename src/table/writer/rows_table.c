@@ -49,11 +49,6 @@ struct planner {
     struct buf out;
 };
 
-static status no_memory(const struct planner *p)
-{
-    return FAIL(p->diag, NOMEM, "could not plan a table: out of memory");
-}
-
 /* --- counting --- */
 
 static status count(struct planner *p, struct tally *tally, const struct json_item *item,
@@ -78,9 +73,7 @@ static status count_parts(struct planner *p, struct tally *tally, const struct j
         if (*place == NULL && p->tally_count == TALLIES_MAX)
             continue;
         if (*place == NULL) {
-            *place = ARENA_NEW(p->arena, struct tally);
-            if (*place == NULL)
-                return no_memory(p);
+            TRY(ALLOCATE(p->arena, *place, 1, p->diag));
             (*place)->name = part.key;
             p->tally_count++;
         }
@@ -275,7 +268,7 @@ static status read_term(const struct planner *p, const struct json *json, bool i
             transform =
                 arena_printf(p->arena, "%.*s[%.*s]", STR_ARG(transform), STR_ARG(str_trim(width)));
         if (transform.data == NULL)
-            return no_memory(p);
+            return NO_MEMORY(p->diag);
     }
     out->path = str_trim(text);
     out->transform = lake_transform_parse(transform);
@@ -364,7 +357,7 @@ static status write_spec(struct planner *p)
         TRY(write_term(p, &term, "partition-by"));
         struct str name = part_name(p, &term);
         if (name.data == NULL)
-            return no_memory(p);
+            return NO_MEMORY(p->diag);
         buf_printf(&p->out, ",\"field-id\":%d,\"name\":", id);
         json_write_string(&p->out, name);
         buf_str(&p->out, iter.left > 0 ? STR("},") : STR("}"));
@@ -531,7 +524,7 @@ status rows_table_request(const struct rows_table *table, struct arena *arena, s
                           struct str *out)
 {
     struct planner p = {.table = table, .arena = arena, .diag = diag};
-    status result = rows__schema_init(&p.schema, arena->allocator) ? plan(&p) : no_memory(&p);
+    status result = rows__schema_init(&p.schema, arena->allocator) ? plan(&p) : NO_MEMORY(p.diag);
     arena_deinit(&p.schema.arena);
     if (is_ok(result))
         *out = buf_view(&p.out);

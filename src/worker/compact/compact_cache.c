@@ -69,8 +69,7 @@ static status read_cached(struct lake_reader *self, struct str path, size_t size
 {
     struct compact_cache *cache = CONTAINER_OF(self, struct compact_cache, reader);
     if (find(cache, path, out)) {
-        *out = arena_copy(arena, *out);
-        return out->data == NULL ? FAIL(diag, NOMEM, "no memory to read a manifest") : OK;
+        return TEXT_COPY(arena, *out, *out, diag);
     }
     TRY(fetch(cache, path, size_max, arena, diag, out));
     compact_cache_add(cache, path, *out);

@@ -10,11 +10,6 @@
 #include "table/parquet/position_file.h"
 #include "worker/compact/compact_internal.h"
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to carry deletes over to new files");
-}
-
 /* For outputs whose rows were sorted. */
 static status carry_moved(struct compact_made *made, const struct positions *deleted,
                           struct moved_deletes_target *targets, struct arena *arena,
@@ -24,7 +19,7 @@ static status carry_moved(struct compact_made *made, const struct positions *del
     const struct positions **sets = ARENA_ARRAY(arena, const struct positions *, made->input_count);
     struct positions rows;
     if (sets == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < made->input_count; i++)
         sets[i] = &deleted[i];
     positions_init(&rows, arena);
@@ -40,7 +35,7 @@ static status find_targets(struct compact_made *made, const struct positions *de
     struct moved_deletes_target *targets =
         ARENA_ARRAY(arena, struct moved_deletes_target, made->output_count);
     if (targets == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *out = targets;
     for (size_t i = 0; i < made->output_count; i++) {
         targets[i].rows = (uint64_t)made->outputs[i].record_count;
@@ -84,7 +79,7 @@ static status describe(const struct data_file *data, struct str path, uint64_t s
     ASSERT(rows > 0 && rows <= (uint64_t)data->record_count);
     struct data_metric *metric = ARENA_NEW(arena, struct data_metric);
     if (metric == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *metric = (struct data_metric){.id = DATA_FILE_PATH_ID,
                                    .size_bytes = -1,
                                    .values = (int64_t)rows,
@@ -131,9 +126,7 @@ status compact_carry(struct compact_job *job, struct compact_made *made,
     *out_count = 0;
     if (rows == 0)
         return OK;
-    *out = ARENA_ARRAY(arena, struct data_file, made->output_count + 1);
-    if (*out == NULL)
-        return exhausted(diag);
+    TRY(ALLOCATE(arena, *out, made->output_count + 1, diag));
     TRY(find_targets(made, deleted, arena, diag, &targets));
     bool has_vectors = job->table.metadata->format_version >= 3;
     for (size_t i = 0; i < made->output_count; i++)

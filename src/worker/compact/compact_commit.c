@@ -29,11 +29,6 @@ struct commit {
     struct replaced replaced;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to commit a compaction");
-}
-
 /* --- what is asked for --- */
 
 static bool has_moved(const struct commit *commit)
@@ -137,10 +132,7 @@ static status add_idle_deletes(struct commit *commit)
 {
     const struct compact_snapshot *snapshot = &commit->job->snapshot;
     commit->request.removed_delete_count = 0;
-    commit->idle_deletes =
-        ARENA_ARRAY(commit->arena, struct replace_file, snapshot->delete_count + 1);
-    if (commit->idle_deletes == NULL)
-        return exhausted(commit->diag);
+    TRY(ALLOCATE(commit->arena, commit->idle_deletes, snapshot->delete_count + 1, commit->diag));
     commit->request.removed_deletes = commit->idle_deletes;
     if (commit->now.is_other || !has_delete_files(snapshot))
         return OK;
@@ -169,7 +161,7 @@ static status add_groups(struct commit *commit)
     commit->removed = ARENA_ARRAY(commit->arena, struct replace_file, inputs + 1);
     commit->added = ARENA_ARRAY(commit->arena, struct data_entry, outputs + 1);
     if (commit->removed == NULL || commit->added == NULL)
-        return exhausted(commit->diag);
+        return NO_MEMORY(commit->diag);
     commit->request.removed_count = commit->request.added_count = 0;
     if (has_moved(commit))
         TRY(compact_look_head(commit->job, &commit->head, commit->arena, commit->diag,
@@ -204,7 +196,7 @@ static status sync_files(struct commit *commit)
     size_t count = commit->request.added_count;
     struct str *locations = ARENA_ARRAY(commit->arena, struct str, count + 1);
     if (locations == NULL)
-        return exhausted(commit->diag);
+        return NO_MEMORY(commit->diag);
     for (size_t i = 0; i < count; i++)
         TRY(remote_table_file(&commit->head, commit->arena, commit->added[i].file.path,
                               commit->diag, &locations[i]));

@@ -174,9 +174,7 @@ status compact_collect_deletes(const struct compact_job *job, const struct compa
         compact_each_delete(&job->snapshot, made->inputs[i], collect, &all);
     TRY(all.result);
     *out_count = 0;
-    *out = ARENA_ARRAY(arena, const struct data_entry *, positions_count(&all.seen) + 1);
-    if (*out == NULL)
-        return FAIL(diag, NOMEM, "no memory for the delete files of a group");
+    TRY(ALLOCATE(arena, *out, positions_count(&all.seen) + 1, diag));
     struct positions_cursor cursor = positions_from(&all.seen, 0);
     for (uint64_t at, last; positions_next(&cursor, &at, &last);)
         for (; at <= last; at++)

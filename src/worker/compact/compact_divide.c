@@ -40,11 +40,6 @@ struct divider {
     bool lacks_row_ids;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to divide a compaction");
-}
-
 static uint64_t plan_files_max(const struct compact_job *job)
 {
     return u64_min(job->task->memory_bytes / FILE_MEMORY_BYTES, PLAN_FILES_MAX);
@@ -57,7 +52,7 @@ static status work_of(struct divider *divider, const struct scan_partition *part
 {
     struct scan_partition *own;
     if (!ARENA_GROW(&divider->arena, divider->works, divider->partitions.count, divider->capacity))
-        return exhausted(divider->diag);
+        return NO_MEMORY(divider->diag);
     TRY(scan_partitions_copy(&divider->partitions, partition, divider->diag, &own));
     *out = &divider->works[own->index];
     (*out)->partition = own;
@@ -189,7 +184,7 @@ static status cut_piece(struct divider *divider, uint64_t bytes_wanted, size_t *
     ASSERT(held > 0);
     *out =
         (struct compact_piece){arena_copy(job->task->arena, buf_view(&text)), bytes, is_for_engine};
-    return out->partitions.data == NULL ? exhausted(divider->diag) : OK;
+    return out->partitions.data == NULL ? NO_MEMORY(divider->diag) : OK;
 }
 
 static bool is_whole(const struct compact_job *job)
@@ -241,7 +236,7 @@ static status cut_pieces(struct divider *divider, bool for_engine, uint64_t byte
             continue;
         }
         if (!ARENA_GROW(divider->job->task->arena, out->items, out->count, *capacity))
-            return exhausted(divider->diag);
+            return NO_MEMORY(divider->diag);
         TRY(cut_piece(divider, bytes_wanted, &at, &out->items[out->count++]));
     }
     return OK;

@@ -17,11 +17,6 @@ struct bring {
     struct engine_input *inputs;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to read data files");
-}
-
 /*
  * A partition column may be missing in files that another system wrote into folders like day=1.
  * Then its value is only in the manifest.
@@ -99,7 +94,7 @@ static status fetch_equalities(struct bring *bring, struct engine_rewrite *work)
     struct engine_equality *equalities =
         ARENA_ARRAY(bring->arena, struct engine_equality, count + 1);
     if (equalities == NULL)
-        return exhausted(bring->diag);
+        return NO_MEMORY(bring->diag);
     for (size_t i = 0; i < count; i++) {
         ASSERT(files[i]->file.content == MANIFEST_FILE_EQUALITY_DELETES);
         equalities[i] = (struct engine_equality){
@@ -124,7 +119,7 @@ status compact_bring(struct compact_job *job, struct compact_made *made, const c
                           .diag = diag,
                           .inputs = ARENA_ARRAY(arena, struct engine_input, made->input_count)};
     if (bring.inputs == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(compact_take_engine(job, diag)); /* without an engine, fetching files would be useless */
     compact_give_engine(job);
     TRY(compact_read_deleted(job, made, arena, diag));

@@ -19,11 +19,6 @@
 
 #include <stdlib.h>
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to look at delete files");
-}
-
 /* --- sets of delete files --- */
 
 struct place {
@@ -81,7 +76,7 @@ static status take_live(void *context, const struct scan_file *file, struct diag
     if (!is_late || is_by_key)
         return OK;
     if (!ARENA_GROW(look->arena, out->late, out->late_count, look->capacity))
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     return data_reader_copy(file->reader, entry, look->arena, diag, &out->late[out->late_count++]);
 }
 
@@ -120,7 +115,7 @@ status compact_look_head(struct compact_job *job, const struct remote_table *hea
                                  .is_other = head->metadata->format_version !=
                                              job->table.metadata->format_version};
     if (look.planned == NULL || out->is_live == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < plan->delete_count; i++) {
         const struct data_file *file = &plan->deletes[i]->entry.file;
         look.planned[i] = (struct place){id_of(file->path, file->content_offset), i};
@@ -160,7 +155,7 @@ static status begin_late(struct compact_made *made, struct diag *diag)
     struct compact_read_late *late = ARENA_NEW(made->arena, struct compact_read_late);
     struct positions *rows = ARENA_ARRAY(made->arena, struct positions, made->input_count);
     if (late == NULL || rows == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < made->input_count; i++)
         positions_init(&rows[i], made->arena);
     late->rows = rows;
@@ -196,7 +191,7 @@ static status remember(struct compact_made *made, const struct place *live, size
     struct compact_read_late *late = made->late;
     for (late->count = 0; late->count < count; late->count++) {
         if (!ARENA_GROW(made->arena, late->files, late->count, late->capacity))
-            return exhausted(diag);
+            return NO_MEMORY(diag);
         late->files[late->count] = live[late->count];
     }
     return OK;
@@ -211,7 +206,7 @@ static status read_late(struct compact_job *job, const struct compact_head *head
     bool *is_stale = ARENA_ARRAY(arena, bool, made->input_count + 1);
     size_t count = 0, unread_count = 0;
     if (live == NULL || unread == NULL || is_stale == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < head->late_count; i++) {
         const struct data_file *file = &head->late[i].file;
         live[count].id = id_of(file->path, file->content_offset);
@@ -263,9 +258,7 @@ status compact_look_late(struct compact_job *job, const struct compact_head *hea
                          struct compact_made *made, struct arena *arena, struct diag *diag)
 {
     ASSERT(!made->is_lost && !head->is_other);
-    made->now = ARENA_ARRAY(arena, struct positions, made->input_count);
-    if (made->now == NULL)
-        return exhausted(diag);
+    TRY(ALLOCATE(arena, made->now, made->input_count, diag));
     if (made->late == NULL)
         TRY(begin_late(made, diag));
     TRY(read_late(job, head, made, arena, diag));

@@ -20,11 +20,6 @@ struct compact_places {
     struct arena *arena;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to tell partitions apart");
-}
-
 /* --- one row --- */
 
 static void set_datum(const struct scan_part *part, struct arena *arena, struct scan_slot *slot)
@@ -75,7 +70,7 @@ static status find_tuple(struct compact_places *places, const struct str *keys, 
     }
     buf_clear(&places->key);
     scan_tuple_key(spec, places->slots, &places->key);
-    return places->key.failed == STATUS_OK ? OK : exhausted(diag);
+    return places->key.failed == STATUS_OK ? OK : NO_MEMORY(diag);
 }
 
 static status add_partition(struct compact_places *places, struct diag *diag)
@@ -93,12 +88,12 @@ static status add_partition(struct compact_places *places, struct diag *diag)
                                     .count = spec->part_count};
     made->values = ARENA_ARRAY(places->arena, struct avro_datum, spec->part_count + 1);
     if (made->values == NULL || made->key.data == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < spec->part_count; i++) {
         set_datum(&spec->parts[i], places->arena, &places->slots[i]);
         made->values[i] = places->slots[i].datum;
         if (made->values[i].kind == AVRO_DATUM_BYTES && made->values[i].bytes.data == NULL)
-            return exhausted(diag);
+            return NO_MEMORY(diag);
     }
     places->count++;
     return OK;
@@ -136,7 +131,7 @@ static status find_keys(struct compact_places *places, struct arena *arena, stru
     size_t count = 0;
     places->keys = ARENA_ARRAY(arena, size_t, spec->part_count + 1);
     if (ids == NULL || places->keys == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < spec->part_count; i++) {
         const struct scan_part *part = &spec->parts[i];
         size_t at = 0;
@@ -161,7 +156,7 @@ status compact_places_open(const struct scan_spec *spec, struct arena *arena, st
 {
     struct compact_places *places = ARENA_NEW(arena, struct compact_places);
     if (places == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *places =
         (struct compact_places){.spec = spec,
                                 .slots = ARENA_ARRAY(arena, struct scan_slot, spec->part_count + 1),
@@ -169,7 +164,7 @@ status compact_places_open(const struct scan_spec *spec, struct arena *arena, st
                                 .table = ARENA_ARRAY(arena, uint32_t, SLOTS),
                                 .arena = arena};
     if (places->slots == NULL || places->all == NULL || places->table == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     buf_init(&places->key, arena, KEY_BYTES_MAX);
     return find_keys(places, arena, diag, out);
 }

@@ -197,8 +197,7 @@ static status try_file(struct trial *trial, size_t index, struct diag *diag)
     if (result.code == STATUS_INTERNAL)
         forget_engine(trial->job);
     trial->failed++;
-    trial->why[index] = arena_copy(trial->arena, str_from(text));
-    return trial->why[index].data == NULL ? FAIL(diag, NOMEM, "no memory to look at files") : OK;
+    return TEXT_COPY(trial->arena, trial->why[index], str_from(text), diag);
 }
 
 /* R2 */

@@ -26,11 +26,6 @@ struct rewrite {
     struct str *paths; /* of the outputs, in the table's store */
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to rewrite data files");
-}
-
 /* --- what the engine is told --- */
 
 static status write_json_of(const struct rewrite *rewrite, const struct json *value,
@@ -52,7 +47,7 @@ static status set_curve(struct rewrite *rewrite, struct str text)
     struct str rest = str_slice(text, sizeof "zorder(" - 1, text.size - 1), name;
     size_t count = 0;
     if (ids == NULL)
-        return exhausted(rewrite->diag);
+        return NO_MEMORY(rewrite->diag);
     while (str_split(&rest, ',', &name)) {
         while (str_starts(name, STR(" ")))
             name = str_from_pos(name, 1);
@@ -78,7 +73,7 @@ static status set_order(struct rewrite *rewrite)
         return OK;
     struct str moves = compact_scratch(rewrite->job, "moves", rewrite->arena);
     if (moves.data == NULL)
-        return exhausted(rewrite->diag);
+        return NO_MEMORY(rewrite->diag);
     rewrite->work.moves = rewrite->made->moves = moves.data;
     if (!sorts)
         return OK;
@@ -209,7 +204,7 @@ static status keep_outputs(struct rewrite *rewrite)
     rewrite->paths = ARENA_ARRAY(rewrite->arena, struct str, count + 1);
     made->outputs = ARENA_ARRAY(rewrite->arena, struct data_file, count + 1);
     if (rewrite->paths == NULL || made->outputs == NULL)
-        return exhausted(rewrite->diag);
+        return NO_MEMORY(rewrite->diag);
     for (size_t i = 0; i < count; i++)
         TRY(compact_name_file(job, rewrite->work.is_for_gpu ? COMPACT_GPU_ENDING : "parquet",
                               rewrite->arena, rewrite->diag, &rewrite->paths[i]));
@@ -235,9 +230,7 @@ static status keep_places(struct rewrite *rewrite)
 {
     struct compact_made *made = rewrite->made;
     const struct engine_origin *origins = rewrite->result.origins;
-    made->dropped = ARENA_ARRAY(rewrite->arena, const struct positions *, made->input_count);
-    if (made->dropped == NULL)
-        return exhausted(rewrite->diag);
+    TRY(ALLOCATE(rewrite->arena, made->dropped, made->input_count, rewrite->diag));
     made->in_order = origins != NULL;
     ASSERT(made->in_order || made->moves != NULL); /* else late deletes could not follow */
     for (size_t i = 0; i < made->input_count && origins != NULL; i++) {
@@ -252,7 +245,7 @@ static status run(struct rewrite *rewrite)
     struct env *env = rewrite->job->task->env;
     struct str outputs = arena_printf(rewrite->arena, "%s/out", rewrite->folder);
     if (outputs.data == NULL)
-        return exhausted(rewrite->diag);
+        return NO_MEMORY(rewrite->diag);
     TRY(env->ops->mkdir(env, rewrite->folder, rewrite->diag));
     TRY(env->ops->mkdir(env, outputs.data, rewrite->diag));
     rewrite->work.folder = outputs.data;
@@ -284,7 +277,7 @@ status compact_rewrite(struct compact_job *job, const struct compact_group *grou
                               .diag = diag,
                               .folder = folder.data};
     if (folder.data == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(compact_made_init(job, group, arena, diag, out));
     status result = run(&rewrite);
     status removed = scratch_remove(env, folder.data, is_ok(result) ? diag : NULL);

@@ -43,7 +43,7 @@ static status take_add(void *context, const struct delta_action *add, struct dia
     struct compact_source **source = id_set_find(&tracking->sources, delta_key_id(add->key));
     int64_t *tracked = ARENA_ARRAY(tracking->arena, int64_t, ENGINE_TRACKED_COUNT);
     if (tracked == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     tracked[ENGINE_TRACKED_ID] = i64_max(json_i64_or(add->body, "baseRowId", -1), -1);
     tracked[ENGINE_TRACKED_VERSION] =
         i64_max(json_i64_or(add->body, "defaultRowCommitVersion", -1), -1);
@@ -63,7 +63,7 @@ static status read_log(struct tracking *tracking, struct compact_snapshot *snaps
         struct str key =
             delta_key_of_location(store->location, snapshot->files[i].path, tracking->arena);
         if (key.data == NULL)
-            return delta_exhausted(diag);
+            return NO_MEMORY(diag);
         TRY(id_set_add(&tracking->sources, delta_key_id(key), diag, (void *)&source, NULL));
         *source = &snapshot->files[i];
     }
@@ -83,7 +83,7 @@ static status name_columns(const struct table *table, struct arena *arena, struc
     struct engine_tracked *columns = ARENA_ARRAY(arena, struct engine_tracked, COUNTOF(settings));
     const struct json *mapping = NULL;
     if (columns == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(delta_mapping_of(table, arena, diag, &mapping));
     for (size_t i = 0; i < COUNTOF(settings); i++) {
         columns[i].name = table_property(table, settings[i]);

@@ -327,9 +327,7 @@ static int number_order(const void *left, const void *right)
 
 static status sort_parts(struct shape_maker *maker, struct shape *shape)
 {
-    shape->by_number = ARENA_ARRAY(maker->arena, const struct shape_part *, shape->part_count);
-    if (shape->by_number == NULL)
-        return FAIL(maker->diag, NOMEM, "could not allocate a schema");
+    TRY(ALLOCATE(maker->arena, shape->by_number, shape->part_count, maker->diag));
     for (size_t i = 0; i < shape->part_count; i++)
         shape->by_number[i] = &shape->parts[i];
     qsort(shape->by_number, shape->part_count, sizeof(*shape->by_number), number_order);

@@ -186,8 +186,7 @@ static status fetch_apicurio(struct fetching *f, struct buf *path, struct str na
     bool is_bare = f->path_count == 1 || framing_is_apicurio_2(f->schemas->definition);
     TRY(get_text(f, arena_printf(arena, "%.*s%s", STR_ARG(base), is_bare ? "" : "/content"),
                  &text));
-    if ((text = arena_copy(arena, text)).data == NULL)
-        return FAIL(f->diag, NOMEM, "could not allocate a schema");
+    TRY(TEXT_COPY(arena, text, text, f->diag));
     TRY(get_json(f, arena_printf(arena, "%.*s/references", STR_ARG(base)), &references));
     if (!json_is(references, JSON_ARRAY))
         return refuse_answer(f, base);

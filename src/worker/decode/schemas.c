@@ -198,9 +198,7 @@ status schemas_keep(struct schemas *schemas, struct str text, struct diag *diag,
     while (kept != NULL && !same_key(kept->key, key))
         kept = kept->next;
     if (kept == NULL && schemas->kept_arena.used_bytes < SCHEMAS_KEPT_BYTES_MAX) {
-        kept = ARENA_NEW(&schemas->kept_arena, struct kept_json);
-        if (kept == NULL)
-            return FAIL(diag, NOMEM, "could not allocate a type");
+        TRY(ALLOCATE(&schemas->kept_arena, kept, 1, diag));
         TRY(json_parse(&schemas->kept_arena, text, &limits, diag, &kept->json));
         kept->key = key;
         kept->next = *bucket;

@@ -78,9 +78,7 @@ status shape_define(struct shape_maker *maker, struct shape *shape, struct str s
     if (full.size == 0)
         return FAIL(maker->diag, INVALID, "a name is empty or has more than %d bytes",
                     SHAPE_NAME_MAX);
-    shape->name = arena_copy(maker->arena, full);
-    if (shape->name.data == NULL)
-        return FAIL(maker->diag, NOMEM, "could not allocate a schema");
+    TRY(TEXT_COPY(maker->arena, shape->name, full, maker->diag));
     if (shape_find(maker, space, name) == NULL) {
         struct shape **bucket = &maker->buckets[str_hash(full) % SHAPE_BUCKETS];
         shape->same_bucket = *bucket;

@@ -43,9 +43,8 @@ static status decimal_type(struct arena *arena, struct str text, struct diag *di
         p > DECIMAL_DIGITS_MAX || s > p)
         return FAIL(diag, INVALID, "column %.*s has the invalid type %.*s", STR_ARG(out->name),
                     STR_ARG(text));
-    out->type =
-        arena_printf(arena, "DECIMAL(%llu,%llu)", (unsigned long long)p, (unsigned long long)s);
-    return out->type.data == NULL ? FAIL(diag, NOMEM, "out of memory") : OK;
+    return TEXT_PRINTF(arena, out->type, diag, "DECIMAL(%llu,%llu)", (unsigned long long)p,
+                       (unsigned long long)s);
 }
 
 static status leaf_type(struct arena *arena, struct str text, struct diag *diag, struct column *out)
@@ -87,9 +86,7 @@ static status parse_struct(struct arena *arena, const struct json *json, unsigne
     const struct json *fields, *field;
     TRY(json_need_array(json, "fields", "a struct of the schema", diag, &fields));
     out->kind = COLUMN_STRUCT;
-    out->children = ARENA_ARRAY(arena, struct column, json_size(fields) + 1);
-    if (out->children == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(arena, out->children, json_size(fields) + 1, diag));
     struct json_iter iter = json_iter(fields);
     while (json_next(&iter, NULL, &field)) {
         struct column *child = &out->children[out->child_count];
@@ -133,9 +130,7 @@ static status parse_type(struct arena *arena, const struct json *json, unsigned 
     TRY(json_need_str(json, "type", "a type of the schema", diag, &text));
     if (str_is(text, "struct"))
         return parse_struct(arena, json, depth, diag, out);
-    out->children = ARENA_ARRAY(arena, struct column, 2);
-    if (out->children == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(arena, out->children, 2, diag));
     if (str_is(text, "list")) {
         out->kind = COLUMN_LIST;
         out->child_count = 1;
@@ -178,9 +173,7 @@ static status read_children(struct reader *reader, const struct column_element *
     if (element->child_count < 0 || (size_t)element->child_count > reader->count - reader->at)
         return FAIL(reader->diag, INVALID, "the file's schema ends early");
     out->child_count = (size_t)element->child_count;
-    out->children = ARENA_ARRAY(reader->arena, struct column, out->child_count + 1);
-    if (out->children == NULL)
-        return FAIL(reader->diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(reader->arena, out->children, out->child_count + 1, reader->diag));
     for (size_t i = 0; i < out->child_count; i++)
         TRY(read_column(reader, depth + 1, &out->children[i]));
     return OK;

@@ -43,11 +43,6 @@ struct cutter {
     int64_t size_bytes; /* of all sources */
 };
 
-static status exhausted(const struct cutter *c)
-{
-    return FAIL(c->diag, NOMEM, "out of memory");
-}
-
 static status read_footer(struct cutter *c, struct source *source)
 {
     uint64_t size;
@@ -57,7 +52,7 @@ static status read_footer(struct cutter *c, struct source *source)
         char *tail = arena_alloc(c->arena, (size_t)wanted);
         size_t got;
         if (tail == NULL)
-            return exhausted(c);
+            return NO_MEMORY(c->diag);
         TRY(c->env->ops->file_read(c->env, source->file, size - (uint64_t)wanted, tail,
                                    (size_t)wanted, c->diag, &got));
         struct str read = {tail, got},
@@ -89,9 +84,7 @@ static status find_groups(struct cutter *c)
     size_t count = 0;
     for (size_t i = 0; i < c->cut->path_count; i++)
         count += c->sources[i].parquet.row_group_count;
-    c->groups = ARENA_ARRAY(c->arena, struct group, count + 1);
-    if (c->groups == NULL)
-        return exhausted(c);
+    TRY(ALLOCATE(c->arena, c->groups, count + 1, c->diag));
     c->size_bytes = MAGIC_BYTES;
     for (size_t i = 0; i < c->cut->path_count; i++) {
         struct source *source = &c->sources[i];
@@ -155,7 +148,7 @@ static status add_part(struct cutter *c, size_t first, size_t last, struct writi
     int64_t *shifts = ARENA_ARRAY(c->arena, int64_t, count);
     ASSERT(c->groups[last].source == source && to->part_count < c->cut->path_count);
     if (shifts == NULL)
-        return exhausted(c);
+        return NO_MEMORY(c->diag);
     to->parts[to->part_count++] = (struct move_part){.file = file,
                                                      .first_group = number,
                                                      .group_count = count,
@@ -178,9 +171,7 @@ static status write_output(struct cutter *c, size_t first, size_t last, struct w
                            struct engine_output *out)
 {
     struct str footer;
-    to->parts = ARENA_ARRAY(c->arena, struct move_part, c->cut->path_count);
-    if (to->parts == NULL)
-        return exhausted(c);
+    TRY(ALLOCATE(c->arena, to->parts, c->cut->path_count, c->diag));
     for (size_t i = first, next; i <= last; i = next) {
         for (next = i + 1; next <= last && c->groups[next].source == c->groups[i].source;)
             next++;
@@ -267,14 +258,12 @@ static status cut_open(struct cutter *c, struct engine_result *out)
     struct engine_output *outputs = ARENA_ARRAY(c->arena, struct engine_output, last + 1);
     c->piece = arena_alloc(c->arena, PIECE_BYTES);
     if (firsts == NULL || outputs == NULL || c->piece == NULL)
-        return exhausted(c);
+        return NO_MEMORY(c->diag);
     size_t count = choose_cuts(c, c->cut->target_size_bytes, firsts);
     ASSERT(count <= last &&
            (last == 0 || (count > 0 && firsts[0] == 0))); /* no group is left out */
     for (size_t i = count; i-- > 0; last = firsts[i]) {
-        outputs[i].path = arena_printf(c->arena, "%s/%05zu.parquet", c->cut->folder, i);
-        if (outputs[i].path.data == NULL)
-            return exhausted(c);
+        TRY(TEXT_PRINTF(c->arena, outputs[i].path, c->diag, "%s/%05zu.parquet", c->cut->folder, i));
         TRY(make_output(c, firsts[i], last - 1, &outputs[i]));
     }
     *out = (struct engine_result){.outputs = outputs, .output_count = count};
@@ -291,9 +280,7 @@ status cut_files(const struct cut *cut, struct arena *arena, struct diag *diag,
 {
     struct cutter c = {.cut = cut, .env = env_linux(), .arena = arena, .diag = diag};
     status result = OK;
-    c.sources = ARENA_ARRAY(arena, struct source, cut->path_count);
-    if (c.sources == NULL)
-        return exhausted(&c);
+    TRY(ALLOCATE(arena, c.sources, cut->path_count, c.diag));
     for (size_t i = 0; i < cut->path_count && is_ok(result); i++) {
         c.sources[i].path = cut->paths[i];
         result =

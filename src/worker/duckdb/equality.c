@@ -38,9 +38,7 @@ static status find_keys(struct equality *e, const struct engine_equality *first,
                         const struct column *deletes, struct column *out)
 {
     *out = (struct column){.kind = COLUMN_STRUCT, .child_count = first->field_count};
-    out->children = ARENA_ARRAY(e->arena, struct column, first->field_count + 1);
-    if (out->children == NULL)
-        return FAIL(e->diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(e->arena, out->children, first->field_count + 1, e->diag));
     for (size_t i = 0; i < first->field_count; i++) {
         const struct column *key = column_child(e->table, first->field_ids[i]);
         if (key == NULL)
@@ -110,9 +108,7 @@ static status drop_row(struct equality *e, const struct engine_rows *rows,
     uint64_t place = (uint64_t)engine__i64(rows, 0);
     size_t file = place >> SCAN_ROW_BITS;
     if (dropped[file] == NULL) {
-        dropped[file] = ARENA_NEW(e->arena, struct positions);
-        if (dropped[file] == NULL)
-            return FAIL(e->diag, NOMEM, "out of memory");
+        TRY(ALLOCATE(e->arena, dropped[file], 1, e->diag));
         positions_init(dropped[file], e->arena);
         if (e->sources[file].dropped != NULL)
             TRY(positions_add_all(dropped[file], e->sources[file].dropped, 0, e->diag));

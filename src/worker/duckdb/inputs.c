@@ -11,9 +11,7 @@ static status add_sources(struct engine *engine, const struct engine_rewrite *re
 {
     ASSERT(inputs->files.count == rewrite->input_count);
     size_t count = inputs->files.count + rewrite->equality_count;
-    inputs->sources = ARENA_ARRAY(arena, struct engine_source, count);
-    if (inputs->sources == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(arena, inputs->sources, count, diag));
     for (size_t i = 0; i < inputs->files.count; i++) {
         const struct engine_input *input = inputs->files.files[i].input;
         inputs->sources[i] = (struct engine_source){

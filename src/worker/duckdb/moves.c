@@ -50,9 +50,7 @@ static status open_file(struct moves_file *moves, const char *path, unsigned fla
                         struct arena *arena, struct diag *diag)
 {
     moves->env = env_linux();
-    moves->piece = ARENA_ARRAY(arena, uint64_t, PIECE_ROWS);
-    if (moves->piece == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(arena, moves->piece, PIECE_ROWS, diag));
     return moves->env->ops->file_open(moves->env, path, flags, diag, &moves->file);
 }
 

@@ -220,9 +220,7 @@ static status make_cells(struct arena *arena, struct diag *diag, struct str **ke
 {
     ASSERT(curve->cells > 1 && rows <= SAMPLE_ROWS);
     size_t bounds = curve->cells - 1;
-    curve->bounds = ARENA_ARRAY(arena, struct str, curve->columns * bounds);
-    if (curve->bounds == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(arena, curve->bounds, curve->columns * bounds, diag));
     for (size_t i = 0; i < curve->columns; i++) {
         qsort(keys[i], rows, sizeof *keys[i], by_bytes);
         for (size_t k = 0; k < bounds && rows > 0; k++)

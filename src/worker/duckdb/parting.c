@@ -22,9 +22,7 @@ static status find_keys(struct parting *p, struct arena *arena)
 {
     size_t count = p->how->key_count;
     p->keys = (struct column){.kind = COLUMN_STRUCT, .child_count = count};
-    p->keys.children = ARENA_ARRAY(arena, struct column, count + 1);
-    if (p->keys.children == NULL)
-        return FAIL(p->diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(arena, p->keys.children, count + 1, p->diag));
     for (size_t i = 0; i < count; i++) {
         const struct column *key = column_child(p->scan->table, p->how->key_ids[i]);
         if (key == NULL || key->kind != COLUMN_LEAF || count > KEYS_MAX)

@@ -22,11 +22,6 @@ struct request {
     struct json_writer w;
 };
 
-static status exhausted(const struct rewrite_job *job)
-{
-    return FAIL(job->diag, NOMEM, "out of memory");
-}
-
 /* --- data files --- */
 
 static status is_ready(const struct request *request, const struct file *file, struct arena *arena,
@@ -41,7 +36,7 @@ static status is_ready(const struct request *request, const struct file *file, s
     if (!*out)
         return OK;
     if (path.data == NULL)
-        return exhausted(job);
+        return NO_MEMORY(job->diag);
     TRY(cut_read_footer(path.data, arena, job->diag, &footer));
     *out = relabel_has_same_leaves(&footer, model, model->column_count - 1);
     return OK;
@@ -121,7 +116,7 @@ static status add_positions(struct request *request, size_t number, struct arena
     struct str path = arena_printf(arena, "%s/drop-%zu", job->rewrite->folder, number);
     struct env_file *file = NULL;
     if (path.data == NULL)
-        return exhausted(job);
+        return NO_MEMORY(job->diag);
     jw_put_str(&request->w, "drop", path);
     TRY(request->env->ops->file_open(request->env, path.data, ENV_OPEN_CREATE | ENV_OPEN_WRITE,
                                      job->diag, &file));
@@ -141,7 +136,7 @@ static status add_input(struct request *request, size_t number, struct arena *ar
     struct str path = arena_printf(arena, "%s/input-%zu.parquet", job->rewrite->folder, number);
     bool ready = false;
     if (own.data == NULL || path.data == NULL)
-        return exhausted(job);
+        return NO_MEMORY(job->diag);
     TRY(is_ready(request, file, arena, &ready));
     TRY(ready ? copy_file(request, own.data, path.data)
               : convert_file(request, number, path, arena));
@@ -192,7 +187,7 @@ status program_request_make(struct program_work *work, struct str *out)
     struct buf text;
     status result = OK;
     if (request.piece == NULL)
-        return exhausted(job);
+        return NO_MEMORY(job->diag);
     for (size_t i = 0; i < work->key_count; i++)
         work->has_key_column |= work->keys[i].column < 0;
     buf_init(&text, job->arena, SIZE_MAX);

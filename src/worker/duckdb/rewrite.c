@@ -212,9 +212,7 @@ static uint64_t count_dropped(const struct engine_source *source, uint64_t rows)
 /* Returns the expected number of rows in the outputs. */
 static status find_origins(struct rewrite_job *job, uint64_t *out_rows)
 {
-    job->origins = ARENA_ARRAY(job->arena, struct engine_origin, job->inputs.files.count);
-    if (job->origins == NULL)
-        return FAIL(job->diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(job->arena, job->origins, job->inputs.files.count, job->diag));
     *out_rows = 0;
     for (size_t i = 0; i < job->inputs.files.count; i++) {
         const struct file *file = &job->inputs.files.files[i];

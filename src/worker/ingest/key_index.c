@@ -55,11 +55,6 @@ struct key_index {
     uint64_t runs_made, disk_bytes;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory for the index of keys");
-}
-
 /* --- sorting --- */
 
 static int compare_entries(const void *left, const void *right)
@@ -248,7 +243,7 @@ static status writer_open(struct key_index *index, struct shard *shard, uint64_t
                         .slot_count = count_slots(index, shard, entries)};
     size_t bytes = (run->slot_count + UINT64_C(1)) * sizeof *run->starts;
     if ((run->starts = mem_alloc(bytes)) == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     shard->directory_bytes += bytes;
     *out = (struct writer){
         .index = index, .run = run, .window = index->windows + RUNS_MAX * index->window_entries};
@@ -412,7 +407,7 @@ static status make_room(struct key_index *index, struct diag *diag)
         return write_fresh(index, diag);
     struct key_entry *fresh = mem_realloc(index->fresh, capacity * sizeof *fresh);
     if (fresh == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     index->fresh = fresh;
     index->fresh_capacity = capacity;
     return OK;
@@ -522,7 +517,7 @@ status key_index_open(const struct key_index_options *options, struct diag *diag
         return FAIL(diag, INVALID, "the path of the scratch folder is too long");
     struct key_index *index = mem_zalloc(sizeof *index);
     if (index == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     memcpy(index->folder, options->folder, length);
     index->options = *options;
     index->options.memory_bytes = u64_max(options->memory_bytes, KEY_INDEX_MEMORY_MIN);
@@ -531,7 +526,7 @@ status key_index_open(const struct key_index_options *options, struct diag *diag
         u64_min(index->options.memory_bytes / 8 / column_bytes, WINDOW_ENTRIES_MAX);
     index->windows = mem_alloc(index->window_entries * column_bytes);
     status result = index->windows == NULL
-                        ? exhausted(diag)
+                        ? NO_MEMORY(diag)
                         : options->env->ops->mkdir(options->env, index->folder, diag);
     if (is_ok(result))
         *out = index;

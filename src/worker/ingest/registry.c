@@ -55,17 +55,12 @@ struct request {
     struct http_header headers[HEADERS_MAX];
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not allocate a request to the schema registry");
-}
-
 static status add_header(struct request *request, const char *name, struct str value,
                          struct diag *diag)
 {
     ASSERT(request->http.header_count < HEADERS_MAX);
     request->headers[request->http.header_count++] = (struct http_header){str_from(name), value};
-    return value.data == NULL ? no_memory(diag) : OK;
+    return value.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static bool is_token(struct str text)
@@ -142,7 +137,7 @@ static status make_get(struct registry *r, struct str base, struct str path, str
     out->http.method = "GET";
     out->http.url = arena_printf(arena, "%.*s%.*s", STR_ARG(base), STR_ARG(path)).data;
     if (out->http.url == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     TRY(add_header(out, "Accept",
                    r->definition->registry_api == PIPELINE_APICURIO
                        ? STR("*/*")
@@ -192,7 +187,7 @@ static status make_post(const struct pipeline_definition *d, struct str base, st
     out->http.url = url.data;
     out->http.body = arena_printf(arena, "{\"SchemaVersionId\":\"%.*s\"}", STR_ARG(id));
     if (url.data == NULL || out->http.body.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     struct str rest = str_from_pos(url, (size_t)(str_find(url, '/') + 2));
     struct str host = str_slice(rest, 0, (size_t)i64_max(str_find(rest, '/'), 0));
     const struct sigv4_key key = {SIGV4_AWS,   d->registry_user,   d->registry_password,

@@ -13,11 +13,6 @@
 
 enum { GROUP_FILES = 64, GROUP_BYTES = 256 << 20, CHECK_ROWS = 1 << 16, TEXT_BYTES_MAX = 1 << 20 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to read the files of a table");
-}
-
 /* Streaming a few columns takes little of the memory that the engine may use. */
 static status start_engine(struct table_rows *rows, struct arena *arena, struct diag *diag)
 {
@@ -27,7 +22,7 @@ static status start_engine(struct table_rows *rows, struct arena *arena, struct 
     const struct engine_options options = {.memory_bytes = rows->task->memory_bytes / 2,
                                            .scratch = spill.data,
                                            .scratch_bytes = rows->task->scratch_bytes};
-    return spill.data == NULL ? exhausted(diag) : engine_open(&options, diag, &rows->engine);
+    return spill.data == NULL ? NO_MEMORY(diag) : engine_open(&options, diag, &rows->engine);
 }
 
 static status make_folder(const struct worker_task *task, struct arena *arena, struct diag *diag,
@@ -36,7 +31,7 @@ static status make_folder(const struct worker_task *task, struct arena *arena, s
     uint64_t chance;
     task->env->ops->random(task->env, &chance, sizeof chance);
     *out = arena_printf(arena, "%s/read-%016llx", task->scratch, (unsigned long long)chance).data;
-    return *out == NULL ? exhausted(diag) : task->env->ops->mkdir(task->env, *out, diag);
+    return *out == NULL ? NO_MEMORY(diag) : task->env->ops->mkdir(task->env, *out, diag);
 }
 
 static status remove_folder(const struct worker_task *task, const char *folder, status result,
@@ -60,7 +55,7 @@ static status fetch(const struct table_rows *rows, const struct data_file *file,
     struct arena arena;
     struct str location;
     if (to == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     if (!str_eq_nocase(file->format, STR("parquet")))
         return FAIL(diag, UNSUPPORTED, "cannot read %.*s: files of the format %.*s are not read",
                     STR_ARG(file->path), STR_ARG(file->format));
@@ -247,7 +242,7 @@ static status read_deleted(struct group *group, struct arena *arena, struct diag
     struct positions *sets = ARENA_ARRAY(arena, struct positions, group->count);
     struct table_deleted *wanted = ARENA_ARRAY(arena, struct table_deleted, count + 1);
     if (sets == NULL || wanted == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     count = 0;
     for (size_t i = 0; i < group->count; i++) {
         positions_init(&sets[i], arena);

@@ -30,11 +30,6 @@ struct upsert {
     bool is_prepared;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory for the keys of a commit");
-}
-
 static void end_attempt(struct upsert *upsert)
 {
     arena_reset(&upsert->arena);
@@ -50,7 +45,7 @@ status upsert_open(struct worker_task *task, const struct json *key, uint64_t me
 {
     struct upsert *upsert = mem_zalloc(sizeof *upsert);
     if (upsert == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     arena_init(&upsert->arena, allocator_heap(), task->memory_bytes);
     status result = upsert__files_open(&upsert->files, task, key, memory_bytes, diag);
     if (is_ok(result))
@@ -96,7 +91,7 @@ static status add_change(struct upsert *upsert, struct str key, uint32_t number,
         return FAIL(diag, TOO_LARGE, "cannot commit 2^31 changes at once");
     if (count == upsert->pending_capacity &&
         !grow((void **)&upsert->pending, sizeof *upsert->pending, &upsert->pending_capacity))
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     upsert->pending[upsert->pending_count++] =
         (struct key_entry){hash128(key, upsert->files.seed), (uint32_t)count * 2 + flags, number};
     return OK;
@@ -165,7 +160,7 @@ static status doom(struct upsert *upsert, uint64_t place, struct diag *diag)
     if (upsert->doomed_count == upsert->doomed_capacity &&
         (upsert->doomed_count * 2 * sizeof place > upsert->files.task->memory_bytes / 2 ||
          !grow((void **)&upsert->doomed, sizeof place, &upsert->doomed_capacity)))
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     upsert->doomed[upsert->doomed_count++] = place;
     return OK;
 }
@@ -189,7 +184,7 @@ static status find_replaced(struct upsert *upsert, key_index_take *take, void *c
     if (count < upsert->pending_count) {
         struct key_entry *some = ARENA_ARRAY(&upsert->arena, struct key_entry, count + 1);
         if ((wanted = some) == NULL)
-            return exhausted(diag);
+            return NO_MEMORY(diag);
         for (size_t i = 0; i < upsert->pending_count; i++)
             if ((upsert->pending[i].file & KEEPS) == 0)
                 *some++ = upsert->pending[i];
@@ -209,7 +204,7 @@ static status place_rows(struct upsert *upsert, const struct rows_made *made, st
     upsert->places = ARENA_ARRAY(&upsert->arena, uint64_t, upsert->put_count + 1);
     upsert->made = ARENA_ARRAY(&upsert->arena, struct known_file *, made->file_count + 1);
     if (upsert->places == NULL || upsert->made == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < made->file_count; i++) {
         const struct rows_file *file = &made->files[i];
         TRY(upsert__know(&upsert->files, &file->entry, diag, &upsert->made[i]));
@@ -227,7 +222,7 @@ static status sort_doomed(struct upsert *upsert, struct diag *diag)
     size_t count = upsert->doomed_count;
     uint64_t *other = mem_alloc((count + 1) * sizeof *other), differing = 0;
     if (other == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < count; i++)
         differing |= upsert->doomed[i] ^ upsert->doomed[0];
     for (unsigned shift = 0; shift < 64; shift += 8) {
@@ -270,9 +265,7 @@ static status make_changes(struct upsert *upsert, const struct rows_made *made, 
     size_t count = 0;
     for (size_t i = 0; i < upsert->doomed_count; i++)
         count += i == 0 || doomed[i] >> 32 != doomed[i - 1] >> 32;
-    upsert->changes = ARENA_ARRAY(&upsert->arena, struct upsert_change, count + 1);
-    if (upsert->changes == NULL)
-        return exhausted(diag);
+    TRY(ALLOCATE(&upsert->arena, upsert->changes, count + 1, diag));
     for (size_t at = 0; at < upsert->doomed_count;) {
         struct known_file *known = upsert__find(&upsert->files, (uint32_t)(doomed[at] >> 32));
         struct upsert_change *change = &upsert->changes[upsert->change_count++];
@@ -445,7 +438,7 @@ status upsert_find(struct upsert *upsert, struct upsert_wanted *wanted, size_t c
 {
     struct search search = {upsert, wanted, mem_alloc((count + 1) * sizeof *search.sorted), count};
     if (search.sorted == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < count; i++) {
         search.sorted[i] =
             (struct key_entry){hash128(wanted[i].key, upsert->files.seed), 0, (uint32_t)i};

@@ -41,11 +41,6 @@ struct commit {
     size_t manifest_entries;
 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to write delete files");
-}
-
 /* --- delete files --- */
 
 /* A file with deletes of other data files stays. */
@@ -68,9 +63,7 @@ static status name_files(struct commit *commit)
     const char *ending = commit->writer->format_version >= 3 ? "puffin" : "parquet";
     uint64_t chance[2];
     env->ops->random(env, chance, sizeof chance);
-    commit->locations = ARENA_ARRAY(commit->arena, struct str, commit->count + 1);
-    if (commit->locations == NULL)
-        return exhausted(commit->diag);
+    TRY(ALLOCATE(commit->arena, commit->locations, commit->count + 1, commit->diag));
     for (size_t i = 0; i < commit->count; i++) {
         struct upsert_change *change = &commit->changes[i];
         struct str name =
@@ -79,7 +72,7 @@ static status name_files(struct commit *commit)
         struct str path = table_new_file(commit->table->metadata, STR(""), name, commit->arena);
         struct data_metric *paths = ARENA_NEW(commit->arena, struct data_metric);
         if (path.data == NULL || paths == NULL)
-            return exhausted(commit->diag);
+            return NO_MEMORY(commit->diag);
         TRY(remote_table_file(commit->table, commit->arena, path, commit->diag,
                               &commit->locations[i]));
         change->is_whole = is_due_whole(commit, change->known->listed);
@@ -163,7 +156,7 @@ static status mark_rewritten(struct commit *commit, size_t manifest)
     size_t count = commit->list->manifests[manifest].entry_count;
     if (commit->removed[manifest] == NULL)
         commit->removed[manifest] = ARENA_ARRAY(commit->arena, bool, count);
-    return commit->removed[manifest] == NULL ? exhausted(commit->diag) : OK;
+    return commit->removed[manifest] == NULL ? NO_MEMORY(commit->diag) : OK;
 }
 
 static status mark_replaced(struct commit *commit, const struct upsert_change *change)
@@ -189,9 +182,7 @@ static bool is_small(const struct commit *commit, size_t i)
 static status mark_manifests(struct commit *commit)
 {
     size_t count = commit->list->manifest_count, small = 0;
-    commit->removed = ARENA_ARRAY(commit->arena, bool *, count + 1);
-    if (commit->removed == NULL)
-        return exhausted(commit->diag);
+    TRY(ALLOCATE(commit->arena, commit->removed, count + 1, commit->diag));
     for (size_t i = 0; i < commit->count; i++)
         TRY(mark_replaced(commit, &commit->changes[i]));
     for (size_t i = 0; i < count; i++)

@@ -14,11 +14,6 @@
 
 enum { FIRST_CAPACITY = 64, KEY_BYTES_MAX = 1 << 30, LOG_ROWS_MIN = 1 << 20, SLOW_MS = 2000 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory to follow the files of a table");
-}
-
 /* --- known files --- */
 
 static size_t slot_of(const struct upsert_files *files, uint32_t number)
@@ -47,7 +42,7 @@ static status grow(struct upsert_files *files, struct diag *diag)
     size_t capacity = u64_max(files->capacity * 2, FIRST_CAPACITY);
     struct known_file **both = mem_realloc(files->known, capacity * 3 * sizeof *both);
     if (both == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     files->known = both;
     files->by_number = both + capacity;
     files->capacity = capacity;
@@ -68,7 +63,7 @@ status upsert__know(struct upsert_files *files, const struct data_file *file, st
         TRY(grow(files, diag));
     struct known_file *known = allocator->alloc(allocator, sizeof *known);
     if (known == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     *known = (struct known_file){.number = ++files->last_number,
                                  .id = table_entry_id(file),
                                  .rows = file->record_count,
@@ -105,7 +100,7 @@ status upsert__note_deletes(struct known_file *file, struct hash128 id, struct d
         size_t capacity = file->delete_capacity * 2 + 8;
         uint64_t *ids = ARENA_ARRAY(&file->arena, uint64_t, capacity);
         if (ids == NULL)
-            return exhausted(diag);
+            return NO_MEMORY(diag);
         if (file->delete_count > 0)
             memcpy(ids, file->delete_ids, file->delete_count * sizeof *ids);
         file->delete_ids = ids;
@@ -140,7 +135,7 @@ status upsert__files_open(struct upsert_files *files, struct worker_task *task,
         .is_live = is_live,
         .context = files};
     status result =
-        options.folder == NULL ? exhausted(diag) : key_index_open(&options, diag, &files->index);
+        options.folder == NULL ? NO_MEMORY(diag) : key_index_open(&options, diag, &files->index);
     arena_deinit(&arena);
     return result;
 }
@@ -263,7 +258,7 @@ static status read_deletes_again(struct follow *follow, struct known_file *known
     struct table_deleted *wanted = ARENA_ARRAY(arena, struct table_deleted, file->delete_count + 1);
     struct positions now;
     if (wanted == NULL)
-        return exhausted(follow->diag);
+        return NO_MEMORY(follow->diag);
     positions_init(&now, arena);
     for (size_t i = 0; i < file->delete_count; i++)
         wanted[i] = (struct table_deleted){file->data, file->deletes[i], &now};
@@ -383,7 +378,7 @@ static status read_keys(struct follow *follow, const struct remote_table *table)
     struct table_file *fresh = ARENA_ARRAY(follow->arena, struct table_file, count);
     const struct positions **sets = ARENA_ARRAY(follow->arena, const struct positions *, count);
     if (fresh == NULL || sets == NULL)
-        return exhausted(follow->diag);
+        return NO_MEMORY(follow->diag);
     for (size_t i = 0; i < count; i++) {
         fresh[i] = *follow->fresh[i]->listed;
         sets[i] = &follow->fresh[i]->deleted;
@@ -418,7 +413,7 @@ static status follow_list(struct follow *follow, const struct remote_table *tabl
     follow->known = ARENA_ARRAY(follow->arena, struct known_file *, list->file_count + 1);
     follow->fresh = ARENA_ARRAY(follow->arena, struct known_file *, list->file_count + 1);
     if (follow->known == NULL || follow->fresh == NULL)
-        return exhausted(follow->diag);
+        return NO_MEMORY(follow->diag);
     TRY(find_columns(follow, &print));
     match_files(follow, print == files->key_print);
     files->key_print = print;

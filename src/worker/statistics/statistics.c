@@ -19,11 +19,6 @@
 
 enum { BATCH_FILES = 256, PUFFIN_BYTES_MAX = 1 << 30, BODY_BYTES_MAX = 64 << 20 };
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "no memory for a table's statistics");
-}
-
 /* --- distinct values --- */
 
 static status read_files(struct statistics *work, const struct compact_group *files,
@@ -52,7 +47,7 @@ static status read_batch(struct statistics *work, const struct compact_group *fi
     struct arena arena;
     arena_init(&arena, allocator_heap(), task->memory_bytes);
     struct str folder = arena_printf(&arena, "%s/data", task->scratch);
-    status result = folder.data == NULL ? exhausted(diag) : OK;
+    status result = folder.data == NULL ? NO_MEMORY(diag) : OK;
     if (is_ok(result)) {
         result = read_files(work, files, folder.data, &arena, diag);
         status removed = scratch_remove(task->env, folder.data, is_ok(result) ? diag : NULL);
@@ -112,7 +107,7 @@ static status read_new_files(struct statistics *work, bool dry_run, struct diag 
         .files = ARENA_ARRAY(work->job.task->arena, struct compact_file, BATCH_FILES)};
     size_t at = 0;
     if (batch.files == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     while (work->column_count > 0) {
         next_batch(work, &at, &batch);
         if (batch.file_count == 0)
@@ -147,7 +142,7 @@ static status put(struct statistics *work, const char *kind, const char *ending,
     *out_path = arena_printf(task->arena, "%.*s/%s-%" PRIi64 "-%016" PRIx64 ".%s", STR_ARG(folder),
                              kind, work->job.snapshot.id, chance, ending);
     if (folder.data == NULL || out_path->data == NULL)
-        return exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(remote_table_file(&work->job.table, task->arena, *out_path, diag, &location));
     TRY(store->ops->put_new(store, location, &text.base, diag));
     return store->ops->sync(store, &location, 1, diag);

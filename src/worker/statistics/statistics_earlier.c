@@ -112,9 +112,7 @@ static status read_sketches(struct statistics *work, struct arena *arena, struct
 status statistics_find_earlier(struct statistics *work, struct diag *diag)
 {
     struct arena arena;
-    work->newer = ARENA_ARRAY(work->job.task->arena, int64_t, work->history->snapshot_count + 1);
-    if (work->newer == NULL)
-        return FAIL(diag, NOMEM, "no memory for the table's history");
+    TRY(ALLOCATE(work->job.task->arena, work->newer, work->history->snapshot_count + 1, diag));
     walk_back(work);
     ASSERT(work->newer_count <= work->history->snapshot_count);
     qsort(work->newer, work->newer_count, sizeof *work->newer, compare_ids);

@@ -100,8 +100,7 @@ status oauth_client_token(const struct oauth_client *client, struct arena *arena
             diag, UNAVAILABLE,
             "the identity provider answers with status %d and no token: check the URL for tokens",
             answer.status_code);
-    if ((text = arena_copy(arena, text)).data == NULL)
-        return FAIL(diag, NOMEM, "could not allocate a token");
+    TRY(TEXT_COPY(arena, text, text, diag));
     *out = (struct oauth_token){text, lifetime_of(json)};
     return OK;
 }

@@ -355,10 +355,8 @@ static status open_parts(struct console *console, struct diag *diag)
         buf_printf(&style, "%s\n", *line);
     TRY(buf_finish(&style, "the style of the console", diag));
     console->style = buf_view(&style);
-    console->style_path =
-        arena_printf(&console->texts, "/console/%016" PRIx64 ".css", str_hash(console->style));
-    if (console->style_path.data == NULL)
-        return FAIL(diag, NOMEM, "no memory for the style of the console");
+    TRY(TEXT_PRINTF(&console->texts, console->style_path, diag, "/console/%016" PRIx64 ".css",
+                    str_hash(console->style)));
     console->authenticator = (struct authenticator){
         .handler = on_question, .context = console, .checking = &api->checking};
     config.threads = API_THREADS;

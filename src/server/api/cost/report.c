@@ -175,9 +175,7 @@ static int compare_groups(const void *left, const void *right)
 static status keep_group(struct report *report, struct group group, size_t at)
 {
     struct arena *arena = report->query.context.arena;
-    group.name = arena_copy(arena, group.name);
-    if (group.name.data == NULL)
-        return FAIL(report->query.context.diag, NOMEM, "no memory for the sums");
+    TRY(TEXT_COPY(arena, group.name, group.name, report->query.context.diag));
     if (at < BUF_COUNT(report->groups, struct group))
         *group_at(report, at) = group;
     else

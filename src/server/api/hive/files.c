@@ -115,7 +115,7 @@ static status copy_page(struct hive_call *self, struct hive_walk *walk,
         struct str copy = arena_printf(&walk->arena, "%.*s%.*s", STR_ARG(copies->folder),
                                        STR_ARG(str_from_pos(whole.source, copies->source.size)));
         if (copy.data == NULL)
-            return hive__no_memory(self);
+            return NO_MEMORY(self->diag);
         if (!node_is_leader(self->call.api->node)) /* the next one deletes the copies */
             return FAIL(self->diag, NOT_LEADER, "the leader has changed while files were copied");
         TRY(whole.size == 0 ? store->ops->put_new(store, copy, &nothing.base, self->diag)
@@ -200,7 +200,7 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
     struct hive_turn turn;
 
     if (both == NULL)
-        return hive__no_memory(self);
+        return NO_MEMORY(self->diag);
     struct catalog_leftover *old = &both[0], *copies = &both[1];
     TRY(hive__try(self, change));
     TRY(hive__try(self, request));

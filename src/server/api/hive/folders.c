@@ -20,7 +20,7 @@ status hive__spell(struct hive_call *self, struct str location, struct str *out)
     else
         location = arena_copy(self->arena, location.data == NULL ? STR("") : location);
     *out = location;
-    return location.data != NULL ? OK : hive__no_memory(self);
+    return location.data != NULL ? OK : NO_MEMORY(self->diag);
 }
 
 struct str hive__place(struct hive_call *self, struct str location)
@@ -91,8 +91,7 @@ static status walk_pages(struct hive_call *self, struct str folder, struct hive_
         arena_rewind(&walk->arena, KEPT_BYTES);
         TRY(walk->store->ops->list(walk->store, folder, buf_view(&from), &walk->arena, self->diag,
                                    &page));
-        if ((walk->files = ARENA_ARRAY(&walk->arena, struct str, page.count + 1)) == NULL)
-            return hive__no_memory(self);
+        TRY(ALLOCATE(&walk->arena, walk->files, page.count + 1, self->diag));
         size_t count = 0;
         for (size_t i = 0; i < page.count; i++) {
             const struct object_entry file = page.entries[i];
@@ -131,5 +130,5 @@ status hive__find_holder(struct hive_call *self, struct hive_walk *walk,
                          self->diag, &holder));
     walk->is_done = holder.size > 0;
     walk->holder = walk->is_done ? arena_copy(self->arena, holder) : STR("");
-    return walk->holder.data != NULL ? OK : hive__no_memory(self);
+    return walk->holder.data != NULL ? OK : NO_MEMORY(self->diag);
 }

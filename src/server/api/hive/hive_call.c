@@ -12,11 +12,6 @@ struct buf hive__buf(struct hive_call *self)
     return buf;
 }
 
-status hive__no_memory(struct hive_call *self)
-{
-    return FAIL(self->diag, NOMEM, "no memory for the call");
-}
-
 status hive__parse(struct hive_call *self, const struct buf *text, const struct json **out)
 {
     struct json_limits limits = json_limits_document();
@@ -44,7 +39,7 @@ status hive__name(struct hive_call *self, struct str catalog, struct str databas
                                               .database = hive_normal_name(self->arena, database),
                                               .name = hive_normal_name(self->arena, table)};
     if (self->table.database.data == NULL || self->table.name.data == NULL)
-        return hive__no_memory(self);
+        return NO_MEMORY(self->diag);
     struct catalog_request request = {CATALOG_CONFIG, is_home ? self->home : catalog};
     TRY(hive__check(self, &request));
     TRY(catalog_warehouse_get(self->context.view, self->arena, request.warehouse,
@@ -120,7 +115,7 @@ status hive__find(struct hive_call *self, enum catalog_op op)
     if ((self->method->flags & HIVE_WRITES) == 0 || table->object != CATALOG_HIVE_OWN)
         return OK;
     table->table.bytes = arena_copy(self->arena, table->table.bytes); /* outlives the snapshot */
-    return table->table.bytes.data != NULL ? OK : hive__no_memory(self);
+    return table->table.bytes.data != NULL ? OK : NO_MEMORY(self->diag);
 }
 
 void hive__pause(struct hive_call *self)

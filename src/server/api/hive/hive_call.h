@@ -82,7 +82,6 @@ static inline bool hive__flag(const struct hive_call *self, char letter)
 /* --- hive_call.c --- */
 
 struct buf hive__buf(struct hive_call *self);
-status hive__no_memory(struct hive_call *self);
 status hive__parse(struct hive_call *self, const struct buf *text, const struct json **out);
 int64_t hive__now_s(const struct hive_call *self);
 /* Sets the warehouse and the names. `database` may begin with "@CATALOG#". Each text may be

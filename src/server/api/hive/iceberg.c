@@ -143,7 +143,7 @@ static status load_metadata(struct hive_call *self, const struct json **out)
         char *piece = buf_reserve(&text, PIECE_BYTES);
         size_t size = 0;
         result = piece == NULL
-                     ? hive__no_memory(self)
+                     ? NO_MEMORY(self->diag)
                      : catalog_stream_fill(stream, piece, PIECE_BYTES, self->diag, &size, &is_end);
         text.size += size;
     }

@@ -57,7 +57,7 @@ static status usual_location(struct hive_call *self, struct str name, struct str
 
     *out = table.size == 0 ? STR("")
                            : arena_printf(self->arena, "%.*s/%.*s", STR_ARG(table), STR_ARG(name));
-    return out->data != NULL ? OK : hive__no_memory(self);
+    return out->data != NULL ? OK : NO_MEMORY(self->diag);
 }
 
 static bool is_in_table(struct hive_call *self, struct str location)
@@ -392,7 +392,7 @@ static status finish_dropping(struct hive_call *self, const struct changes *chan
     size_t count = 0;
 
     if (left == NULL)
-        return hive__no_memory(self);
+        return NO_MEMORY(self->diag);
     if (changes->all.failed == STATUS_OK && count_of(changes) == 0)
         return OK;
     TRY(describe(self, changes, &request));

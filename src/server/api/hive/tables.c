@@ -235,7 +235,7 @@ status hive__drop_found(struct hive_call *self, bool deletes_files)
     struct catalog_leftover *left = ARENA_NEW(self->arena, struct catalog_leftover);
 
     if (left == NULL)
-        return hive__no_memory(self);
+        return NO_MEMORY(self->diag);
     if (!request.purge)
         return hive__submit(self, &request);
     TRY(hive__check_drop(self, true));
@@ -484,7 +484,7 @@ status hive__alter_table(struct hive_call *self)
     to.database = hive_normal_name(self->arena, hive_text(table, TABLE_DATABASE));
     to.name = hive_normal_name(self->arena, hive_text(table, TABLE_NAME));
     if (to.database.data == NULL || to.name.data == NULL)
-        return hive__no_memory(self);
+        return NO_MEMORY(self->diag);
     if (catalog.size > 0 && !str_eq_nocase(catalog, to.catalog))
         return THROW(self, 'O', "Tables cannot be moved between catalogs");
     bool renames = !str_eq(to.database, self->table.database) || !str_eq(to.name, self->table.name);

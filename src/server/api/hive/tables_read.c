@@ -311,7 +311,7 @@ status hive__get_table_objects(struct hive_call *self)
     for (struct hive_iter iter = hive_iter(given); hive_next(&iter, &name);) {
         struct catalog_hive_name one = {hive_normal_name(self->arena, hive_as_text(name))};
         if (one.name.data == NULL)
-            return hive__no_memory(self);
+            return NO_MEMORY(self->diag);
         buf_append(&names, &one, sizeof(one));
     }
     TRY(buf_finish(&names, "a list", self->diag));
@@ -370,7 +370,7 @@ static status value_of(struct hive_call *self, struct hive_value table, struct s
         return FAIL(self->diag, INVALID, "Invalid key name in filter: %.*s",
                     STR_ARG(str_cut(key, 200)));
     else if ((key = arena_copy(self->arena, str_from_pos(key, parameter.size))).data == NULL)
-        return hive__no_memory(self);
+        return NO_MEMORY(self->diag);
     else
         *out = hive_parameter(table, key.data);
     return OK;

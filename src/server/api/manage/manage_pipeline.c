@@ -135,8 +135,8 @@ bool manage__pipeline_is_private(const struct manage_call *call)
 static status about(struct arena *arena, const struct catalog_warehouse *warehouse, struct str name,
                     struct diag *diag, struct str *out)
 {
-    *out = arena_printf(arena, "pipeline/%.*s/%.*s", STR_ARG(warehouse->name), STR_ARG(name));
-    return out->data != NULL ? OK : FAIL(diag, NOMEM, "could not name a secret: no memory");
+    return TEXT_PRINTF(arena, *out, diag, "pipeline/%.*s/%.*s", STR_ARG(warehouse->name),
+                       STR_ARG(name));
 }
 
 status manage__pipeline_prepare(struct manage_call *call)

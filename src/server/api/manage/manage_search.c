@@ -70,9 +70,7 @@ status manage__task_unneeded(struct manage_call *call, struct jobs_context *cont
     if (!json_is(files, JSON_ARRAY) || json_size(files) > INBOX_REQUEST_MAX)
         return FAIL(&call->diag, INVALID, "\"files\" must be an array of at most %d files",
                     INBOX_REQUEST_MAX);
-    page.entries = ARENA_ARRAY(context->arena, struct object_entry, json_size(files) + 1);
-    if (page.entries == NULL)
-        return FAIL(&call->diag, NOMEM, "could not take the names of files: no memory");
+    TRY(ALLOCATE(context->arena, page.entries, json_size(files) + 1, &call->diag));
     for (struct json_iter iter = json_iter(files); json_next(&iter, NULL, &file);)
         TRY(read_file(file, lists, &call->diag, &page.entries[page.count++]));
     TRY(inboxes_put(call->api->inboxes, &request, &page, &call->diag, &received));

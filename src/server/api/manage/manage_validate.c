@@ -67,8 +67,7 @@ static status name_files(struct probe *probe, struct diag *diag)
     env->ops->random(env, &random, sizeof(random));
     probe->folder = arena_printf(&probe->arena, "%.*s/.tarn-validate/%016" PRIx64,
                                  STR_ARG(probe->warehouse.location), random);
-    probe->file = arena_printf(&probe->arena, "%.*s/probe", STR_ARG(probe->folder));
-    return probe->file.data != NULL ? OK : FAIL(diag, NOMEM, "memory is exhausted");
+    return TEXT_PRINTF(&probe->arena, probe->file, diag, "%.*s/probe", STR_ARG(probe->folder));
 }
 
 static status put(struct probe *probe, struct str text, struct diag *diag)

@@ -264,9 +264,7 @@ status manage__warehouse_prepare_update(struct manage_call *call)
     wanted->location = (struct str){"", 0};
     TRY(read_common(call));
     TRY(manage__warehouse(call, &call->snapshot->reader, call->exchange->arena, &present));
-    wanted->name = arena_copy(call->exchange->arena, present.name);
-    if (wanted->name.data == NULL)
-        return FAIL(&call->diag, NOMEM, "could not change a warehouse: memory is exhausted");
+    TRY(TEXT_COPY(call->exchange->arena, wanted->name, present.name, &call->diag));
     if (wanted->location.size > 0)
         TRY(check_location(call));
     if (json_is_null(json_get(call->body, "storage")))

@@ -29,7 +29,7 @@ static status take_partition(void *context, const struct catalog_hive_partition 
     const struct hive_adopted_partition one = {arena_copy(arena, partition->name),
                                                arena_copy(arena, buf_view(&self->text))};
     if (one.name.data == NULL || one.location.data == NULL)
-        return delta_exhausted(self->context.diag);
+        return NO_MEMORY(self->context.diag);
     buf_append(&self->import.partitions, &one, sizeof(one));
     return buf_finish(&self->text, "a partition", self->context.diag);
 }
@@ -61,7 +61,7 @@ static status read_table(struct adoption *self, struct api_call *call, struct ca
     TRY(catalog_hive_version(context, &table, &hive->seen_version));
     self->import.table = hive_struct_of(arena_copy(context->arena, table.table.bytes));
     if (self->import.table.bytes.data == NULL)
-        return delta_exhausted(context->diag);
+        return NO_MEMORY(context->diag);
     self->import.folder = hive_data_location(self->import.table);
     /* A Hudi table must not get its fence for a request that will be refused. */
     TRY(catalog_hive_check_alone(context, &warehouse, table.id, self->import.folder));
@@ -80,7 +80,7 @@ status call__adopt_hive(struct api_call *call)
     struct kv_snapshot *snapshot;
 
     if (hive == NULL)
-        return delta_exhausted(&call->diag);
+        return NO_MEMORY(&call->diag);
     TRY(node_read(call->api->node, &call->diag, &snapshot));
     arena_init(&arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
     buf_init(&self.text, &arena, SIZE_MAX);

@@ -339,12 +339,9 @@ static status add_to_staged(struct api_call *call)
     struct str json = call->response.json;
     if (call->response.access.size == 0 || !str_ends(json, str_from(tail)))
         return OK;
-    call->response.json =
-        arena_printf(call->exchange->arena, "%.*s%.*s}", (int)(json.size - (sizeof(tail) - 1)),
-                     json.data, STR_ARG(call->response.access));
-    return call->response.json.data != NULL
-               ? OK
-               : FAIL(&call->diag, NOMEM, "could not add credentials: no memory");
+    return TEXT_PRINTF(call->exchange->arena, call->response.json, &call->diag, "%.*s%.*s}",
+                       (int)(json.size - (sizeof(tail) - 1)), json.data,
+                       STR_ARG(call->response.access));
 }
 
 static status add_access(struct api_call *call)

@@ -187,10 +187,9 @@ static status name_list(struct try_context *try, struct uuid uuid, struct str *o
     while (folder > 0 && theirs.data[folder - 1] != '/')
         folder--;
     uuid_format(uuid, text);
-    *out =
-        arena_printf(&try->scratch, "%.*ssnap-%" PRId64 "-%u-%.*s.avro", (int)folder, theirs.data,
-                     try->append.snapshot_id, try->slot->tries, UUID_TEXT_SIZE, text);
-    return out->data != NULL ? OK : FAIL(&try->diag, NOMEM, "could not name a manifest list");
+    return TEXT_PRINTF(&try->scratch, *out, &try->diag, "%.*ssnap-%" PRId64 "-%u-%.*s.avro",
+                       (int)folder, theirs.data, try->append.snapshot_id, try->slot->tries,
+                       UUID_TEXT_SIZE, text);
 }
 
 static status write_list(struct try_context *try, struct str bytes, struct str location)
@@ -200,9 +199,7 @@ static status write_list(struct try_context *try, struct str bytes, struct str l
     struct str canonical;
     TRY(catalog_location_check(&try->scratch, &try->warehouse, location, "manifest list",
                                &try->diag, &canonical));
-    slot->new_location = arena_copy(&slot->arena, canonical);
-    if (slot->new_location.data == NULL)
-        return FAIL(&try->diag, NOMEM, "could not name a manifest list");
+    TRY(TEXT_COPY(&slot->arena, slot->new_location, canonical, &try->diag));
     TRY(slot->store->ops->put(slot->store, canonical, &source.base, &try->diag));
     return slot->store->ops->sync(slot->store, &canonical, 1, &try->diag);
 }

@@ -33,11 +33,6 @@ struct signing {
     char date[SIGV4_DATE_SIZE];
 };
 
-static status no_memory(struct api_call *call)
-{
-    return FAIL(&call->diag, NOMEM, "could not sign: no memory");
-}
-
 /* {"name":["value",...]}; several values are joined to one, as in HTTP. */
 static status read_headers(struct signing *signing, const struct json *headers)
 {
@@ -59,7 +54,7 @@ static status read_headers(struct signing *signing, const struct json *headers)
             buf_str(&joined, value);
         }
         if (joined.failed != STATUS_OK)
-            return no_memory(call);
+            return NO_MEMORY(&call->diag);
         if (signing->given_count == HEADERS_MAX || name.size == 0)
             return FAIL(&call->diag, INVALID, "the request to be signed has too many headers");
         signing->given[signing->given_count++] = (struct sigv4_header){name, buf_view(&joined)};
@@ -112,7 +107,7 @@ static status choose_hash(struct signing *signing)
     TRY(digest_sha256(signing->wanted.body, &call->diag, hash));
     signing->payload_hash = hex_encode(call->exchange->arena, hash, sizeof(hash));
     if (signing->payload_hash.data == NULL)
-        return no_memory(call);
+        return NO_MEMORY(&call->diag);
     if (said.size > 0 && !str_eq_nocase(said, signing->payload_hash))
         return FAIL(&call->diag, DENIED,
                     "this request is not signed: x-amz-content-sha256 is not that of its body");
@@ -221,7 +216,7 @@ status call__sign(struct api_call *call)
     struct sign_place place;
     struct signing *signing = ARENA_NEW(call->exchange->arena, struct signing);
     if (signing == NULL)
-        return no_memory(call);
+        return NO_MEMORY(&call->diag);
     signing->call = call;
     TRY(read_request(signing));
     TRY(call__open_table_place(call, &signing->place));

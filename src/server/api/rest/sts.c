@@ -36,11 +36,6 @@ struct call {
     struct http_store_time time;
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not ask a token service: no memory");
-}
-
 static status prepare(const struct storage_profile *profile, struct str policy,
                       struct str session_name, uint32_t valid_s, struct arena *arena,
                       struct diag *diag, struct call *out)
@@ -61,7 +56,7 @@ static status prepare(const struct storage_profile *profile, struct str policy,
         endpoint = arena_printf(arena, "https://sts.%.*s.%.*s", STR_ARG(region),
                                 STR_ARG(amazon_domain(region)));
     if (endpoint.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     if (str_ends(endpoint, STR("/")))
         endpoint.size--;
     *out = (struct call){
@@ -77,7 +72,7 @@ static status authorize(const struct call *call, const char *date, uint64_t now_
     TRY(digest_sha256(call->form, diag, hash));
     struct str hex = hex_encode(arena, hash, sizeof(hash));
     if (hex.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     bool tls = str_starts(call->endpoint, STR("https://"));
     const struct sigv4_header headers[] = {{STR("host"), str_from_pos(call->endpoint, tls ? 8 : 7)},
                                            {STR("x-amz-date"), str_from(date)},
@@ -108,7 +103,7 @@ static status send_once(struct transport *transport, const struct call *call, st
     TRY(authorize(call, date, now_s, arena, diag, &authorization));
     struct str url = arena_printf(arena, "%.*s/", STR_ARG(call->endpoint));
     if (url.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     const struct http_header headers[] = {
         {STR("content-type"), STR("application/x-www-form-urlencoded")},
         {STR("x-amz-date"), str_from(date)},

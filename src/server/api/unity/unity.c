@@ -75,10 +75,8 @@ static status answer_config(struct api_call *call)
         struct str path = str_from(routes[i].path);
         if (!str_starts(path, STR("delta/")) || routes[i].answer == answer_config)
             continue;
-        path = arena_printf(call->exchange->arena, "%s %s", routes[i].verb,
-                            path.data + strlen("delta"));
-        if (path.data == NULL)
-            return delta_exhausted(&call->diag);
+        TRY(TEXT_PRINTF(call->exchange->arena, path, &call->diag, "%s %s", routes[i].verb,
+                        path.data + strlen("delta")));
         jw_str(w, path);
     }
     jw_end(w);

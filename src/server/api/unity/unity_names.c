@@ -105,7 +105,7 @@ static status write_schema(struct unity_call *self, struct str name, const struc
     struct json_writer *w = &self->w;
 
     if (full.data == NULL)
-        return delta_exhausted(&self->call.diag);
+        return NO_MEMORY(&self->call.diag);
     jw_object(w);
     jw_put_str(w, "name", name);
     jw_put_str(w, "catalog_name", catalog);

@@ -60,9 +60,8 @@ static status register_folder(struct unity_call *self, struct str folder)
 
     while (str_ends(folder, STR("/")))
         folder.size--;
-    folder = arena_printf(self->call.exchange->arena, "%.*s/" DELTA_LOG, STR_ARG(folder));
-    if (folder.data == NULL)
-        return delta_exhausted(&self->call.diag);
+    TRY(TEXT_PRINTF(self->call.exchange->arena, folder, &self->call.diag, "%.*s/" DELTA_LOG,
+                    STR_ARG(folder)));
     request->op = CATALOG_TABLE_REGISTER;
     jw_object(w);
     jw_put_str(w, "name", request->ident.name);

@@ -121,7 +121,7 @@ static status write_loaded(struct unity_call *self, const struct catalog_delta_l
 
     TRY(schema_of(log, self->call.exchange->arena, &self->call.diag, &schema));
     if (etag.data == NULL)
-        return delta_exhausted(&self->call.diag);
+        return NO_MEMORY(&self->call.diag);
     jw_object(w);
     jw_put_object(w, "metadata");
     jw_put_str(w, "etag", etag);

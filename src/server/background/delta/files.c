@@ -40,7 +40,7 @@ status delta_publish(struct object_store *store, const struct catalog_delta_comm
     uint64_t size = 0;
 
     if (location.data == NULL || staged.source.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     status result = store->ops->compose(store, location, &staged, 1, diag);
     if (result.code != STATUS_NOT_FOUND && result.code != STATUS_CORRUPT &&
         result.code != STATUS_ALREADY_EXISTS)

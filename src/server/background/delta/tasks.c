@@ -35,8 +35,7 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
 {
     const struct catalog_table_place *place = &work->place;
 
-    if ((work->delta = ARENA_NEW(work->arena, struct delta_task)) == NULL)
-        return delta_exhausted(context->diag);
+    TRY(ALLOCATE(work->arena, work->delta, 1, context->diag));
     work->delta->work = work;
     if (property_flag(work->input, "dry-run", false))
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "this task has no dry run");
@@ -217,7 +216,7 @@ static status remove_by_gate(struct delta_store *self, const struct str *locatio
 
     arena_init(&arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
     struct str *files = ARENA_ARRAY(&arena, struct str, count + 1);
-    status result = files != NULL ? OK : delta_exhausted(diag);
+    status result = files != NULL ? OK : NO_MEMORY(diag);
     for (size_t i = 0; i < count && is_ok(result); i++)
         result = task->files.all.find(&task->files.all, locations[i], &arena, diag, &files[i]);
     if (is_ok(result))

@@ -101,7 +101,7 @@ static status has_version(struct look *look, int64_t version, const char *ending
     struct object_store *store;
 
     if (file.data == NULL)
-        return delta_exhausted(&look->diag);
+        return NO_MEMORY(&look->diag);
     TRY(catalog_file_check(look->arena, &look->table.warehouse, file, "The log", &look->diag,
                            &file));
     TRY(stores_get(look->watch->stores, &look->table.warehouse, &look->diag, &store));
@@ -226,7 +226,7 @@ status delta_watch_open(struct env *env, struct node *node, struct stores *store
     struct delta_watch *watch = mem_zalloc(sizeof(*watch));
 
     if (watch == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     watch->env = env;
     watch->node = node;
     watch->stores = stores;

@@ -59,9 +59,7 @@ static struct link *find_link(struct link *links, size_t count, int64_t id)
 static status make_links(struct family *family, struct link **out, size_t *out_count)
 {
     *out_count = BUF_COUNT(family->members, struct member);
-    *out = ARENA_ARRAY(family->arena, struct link, *out_count + 1);
-    if (*out == NULL)
-        return FAIL(family->diag, NOMEM, "no memory for the snapshots of a table");
+    TRY(ALLOCATE(family->arena, *out, *out_count + 1, family->diag));
     for (size_t i = 0; i < *out_count; i++)
         (*out)[i] = (struct link){family_member(family, i)->snapshot.id, family_member(family, i)};
     qsort(*out, *out_count, sizeof(**out), compare_links);

@@ -163,9 +163,7 @@ static status grow_index(struct reading *reading)
     if (2 * count < reading->index_size)
         return OK;
     reading->index_size = u64_max(4 * reading->index_size, SLOTS_MIN);
-    reading->index = ARENA_ARRAY(reading->known.arena, uint32_t, reading->index_size);
-    if (reading->index == NULL)
-        return FAIL(reading->family->diag, NOMEM, "no memory for the manifests of a table");
+    TRY(ALLOCATE(reading->known.arena, reading->index, reading->index_size, reading->family->diag));
     for (size_t i = 0; i < count; i++)
         *index_slot(reading, BUF_ITEMS(reading->known, struct known)[i].location) = (uint32_t)i + 1;
     return OK;

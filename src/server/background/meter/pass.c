@@ -408,9 +408,7 @@ static status read_dropped(struct catalog_context *context, void *user)
     struct catalog_dropped *dropped;
     TRY(catalog_dropped_list(context->view, context->arena, pass->warehouse.id, pass->next_id,
                              AT_ONCE, context->diag, &dropped, &pass->count));
-    pass->named = ARENA_ARRAY(context->arena, struct catalog_named, AT_ONCE);
-    if (pass->named == NULL)
-        return FAIL(context->diag, NOMEM, "no memory for dropped tables");
+    TRY(ALLOCATE(context->arena, pass->named, AT_ONCE, context->diag));
     for (size_t i = 0; i < pass->count; i++) {
         pass->next_id = dropped[i].id;
         if (dropped[i].kind == CATALOG_OBJECT_TABLE && !dropped[i].is_snapshots)
@@ -423,9 +421,7 @@ static status read_dropped(struct catalog_context *context, void *user)
 static status read_meters(struct catalog_context *context, void *user)
 {
     struct pass *pass = user;
-    pass->named = ARENA_ARRAY(context->arena, struct catalog_named, AT_ONCE);
-    if (pass->named == NULL)
-        return FAIL(context->diag, NOMEM, "no memory for meters");
+    TRY(ALLOCATE(context->arena, pass->named, AT_ONCE, context->diag));
     for (pass->count = 0; pass->count < AT_ONCE; pass->count++, pass->next_id++) {
         struct catalog_holding table;
         struct result tidying = {.only_tidies = true};

@@ -37,11 +37,6 @@ struct reading {
     bool passes_over;
 };
 
-static status no_memory(const struct reading *reading)
-{
-    return FAIL(reading->diag, NOMEM, "could not look for borrowed files: no memory");
-}
-
 /* --- folders --- */
 
 static bool lies_in_any(const struct buf *folders, struct str location)
@@ -66,9 +61,7 @@ static status add_folder(struct reading *reading, struct str folder)
         folder = parent_of(folder);
     if (lies_in_any(folders, folder))
         return OK;
-    folder = arena_copy(reading->out_arena, folder);
-    if (folder.data == NULL)
-        return no_memory(reading);
+    TRY(TEXT_COPY(reading->out_arena, folder, folder, reading->diag));
     buf_append(folders, &folder, sizeof(folder));
     return buf_finish(folders, "the folders of borrowed files", reading->diag);
 }
@@ -197,9 +190,7 @@ static status read_snapshot(struct reading *reading, const struct catalog_held *
 static status keep_place(void *user, struct str location)
 {
     struct reading *reading = user;
-    location = arena_copy(&reading->rows, location);
-    if (location.data == NULL)
-        return no_memory(reading);
+    TRY(TEXT_COPY(&reading->rows, location, location, reading->diag));
     buf_append(&reading->places, &location, sizeof(location));
     return buf_finish(&reading->places, "the locations of a table", reading->diag);
 }

@@ -25,11 +25,6 @@ enum {
     ARENA_BYTES = 256 << 20
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not use the filter of deleted orphans: no memory");
-}
-
 static uint64_t bit_of(const struct deleted_orphans *self, struct hash128 hash, uint64_t n)
 {
     return (hash.low + n * (hash.high | 1)) & (self->size * 8 - 1);
@@ -42,7 +37,7 @@ status deleted_orphans_add(struct deleted_orphans *self, struct str location, st
     if (self->bits == NULL)
         self->bits = ARENA_ARRAY(arena, uint8_t, BYTES_MAX);
     if (self->bits == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     self->size = BYTES_MAX;
     self->count++;
     for (uint64_t n = 0; n < BITS_A_NAME; n++)
@@ -84,9 +79,7 @@ static status unite(struct deleted_orphans *self, const struct deleted_orphans *
     while (both.size < BYTES_MAX &&
            (both.size < self->size || both.size / BYTES_A_NAME < both.count))
         both.size *= 2;
-    both.bits = ARENA_ARRAY(arena, uint8_t, both.size);
-    if (both.bits == NULL)
-        return no_memory(diag);
+    TRY(ALLOCATE(arena, both.bits, both.size, diag));
     merge(&both, self);
     merge(&both, more);
     *self = both;
@@ -105,9 +98,7 @@ static status read_file(struct journal journal, struct str location, struct aren
         return OK;
     struct cursor head = cursor_of(bytes);
     read.count = cursor_u64le(&head);
-    read.bits = ARENA_ARRAY(arena, uint8_t, read.size);
-    if (read.bits == NULL)
-        return no_memory(diag);
+    TRY(ALLOCATE(arena, read.bits, read.size, diag));
     memcpy(read.bits, bytes.data + HEAD_BYTES, read.size);
     if (cursor_u64le(&head) == checksum_of(&read))
         *out = read;
@@ -122,7 +113,7 @@ static status read_folder(struct journal journal, struct str folder, struct aren
 {
     *out = (struct deleted_orphans){.size = 0};
     if (folder.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     TRY(journal.store->ops->list(journal.store, folder, STR(""), arena, diag, out_files));
     for (size_t i = 0; i < out_files->count && out_files->count <= FILES_MAX; i++) {
         struct deleted_orphans part;
@@ -168,7 +159,7 @@ static status save(const struct deleted_orphans *self, struct journal journal, s
     struct str location =
         arena_printf(arena, "%.*s/%016" PRIx64, STR_ARG(folder), checksum_of(&all));
     if (location.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     struct object_text source = object_text(buf_view(&text));
     TRY(store->ops->put(store, location, &source.base, diag));
     TRY(store->ops->sync(store, &location, 1, diag));

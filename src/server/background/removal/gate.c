@@ -236,8 +236,7 @@ static status name_holder(struct passage *passage, struct borrower holder, struc
     status result = borrowing_name(&context, holder, &ident, &name);
     kv_snapshot_close(snapshot);
     TRY(result);
-    *out = arena_copy(arena, name);
-    return out->data != NULL ? OK : FAIL(passage->diag, NOMEM, "could not name a table");
+    return TEXT_COPY(arena, *out, name, passage->diag);
 }
 
 static status find_holder(struct passage *passage, const struct str *files, size_t count,

@@ -173,8 +173,7 @@ static status note_partition(void *user, const struct catalog_hive_partition *pa
     for (size_t i = 0; place.data != NULL && i < batch->count; i++) {
         if (!catalog_hive_overlap(place, batch->all[i].folder))
             continue;
-        if ((place = arena_copy(&batch->arena, place)).data == NULL)
-            return FAIL(batch->diag, NOMEM, "no memory for the folders of partitions");
+        TRY(TEXT_COPY(&batch->arena, place, place, batch->diag));
         buf_append(&batch->used, &place, sizeof(place));
         break;
     }

@@ -23,11 +23,6 @@ enum {
     SEGMENTS_A_SEARCH = 200
 };
 
-static status no_memory(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not use the journal of deletions: no memory");
-}
-
 static struct str shelf_of(struct journal journal, struct str folder, bool is_condemned,
                            struct arena *arena)
 {
@@ -72,7 +67,7 @@ static status put_segment(struct journal journal, const struct segment *segment,
                      segment->is_condemned ? segment->cause->due_ms : segment->cause->deleted_ms,
                      hash128(buf_view(&text), 0).low);
     if (shelf.data == NULL || location.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     struct object_text source = object_text(buf_view(&text));
     TRY(journal.store->ops->put(journal.store, location, &source.base, diag));
     return journal.store->ops->sync(journal.store, &location, 1, diag);
@@ -124,7 +119,7 @@ static status walk_folder(struct walk *walk, struct str folder)
     struct object_store *store = walk->journal.store;
     struct object_page page = {.next = STR("")};
     struct arena pages[2]; /* two, since the next page begins with a name in this one */
-    status result = folder.data != NULL ? OK : no_memory(walk->diag);
+    status result = folder.data != NULL ? OK : NO_MEMORY(walk->diag);
     arena_init(&pages[0], allocator_heap(), ARENA_BYTES);
     arena_init(&pages[1], allocator_heap(), ARENA_BYTES);
     arena_init(&walk->scratch, allocator_heap(), ARENA_BYTES);
@@ -220,7 +215,7 @@ static status keep_cause(struct finding *finding, struct str text)
     const struct json *json = NULL;
     struct str head = arena_copy(finding->arena, str_slice(text, 0, (size_t)str_find(text, '\n')));
     if (head.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     TRY(json_parse(finding->arena, head, &limits, diag, &json));
     TRY(fields_read(json, &deletion_cause_fields, false, finding->arena, diag, &cause));
     buf_append(&finding->search->found, &cause, sizeof(cause));
@@ -243,7 +238,7 @@ static status look_at_page(struct walk *walk, const struct object_page *page)
             finding->search->position = arena_printf(
                 finding->arena, "%zu:%.*s", finding->folder.size, STR_ARG(name_of(location)));
     }
-    return finding->search->position.data != NULL ? OK : no_memory(walk->diag);
+    return finding->search->position.data != NULL ? OK : NO_MEMORY(walk->diag);
 }
 
 status journal_find(struct journal journal, struct journal_search *search, struct arena *arena,
@@ -291,7 +286,7 @@ static status trim_page(struct walk *walk, const struct object_page *page)
     arena_reset(&walk->scratch);
     struct str *old = ARENA_ARRAY(&walk->scratch, struct str, page->count + 1);
     if (old == NULL)
-        return no_memory(walk->diag);
+        return NO_MEMORY(walk->diag);
     for (size_t i = 0; i < page->count; i++)
         if (page->entries[i].modified_ms < trimming->before_ms &&
             time_of(page->entries[i].location) < trimming->before_ms)

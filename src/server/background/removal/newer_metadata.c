@@ -63,10 +63,7 @@ static status look_at(struct search *search, const struct object_entry *entry, s
         return OK;
     search->is_tied = search->out->location.size > 0 && number == search->newest;
     search->newest = number;
-    search->out->location = arena_copy(search->context->arena, entry->location);
-    return search->out->location.data != NULL
-               ? OK
-               : FAIL(diag, NOMEM, "could not list metadata files: no memory");
+    return TEXT_COPY(search->context->arena, search->out->location, entry->location, diag);
 }
 
 static status list_folder(struct search *search, struct str folder, struct arena arenas[3])

@@ -34,8 +34,7 @@ static status find_step(struct catalog_context *context, struct hash128 of,
     while (step != NULL && (step->of.low != of.low || step->of.high != of.high))
         step = step->next;
     if (step == NULL) {
-        if ((step = ARENA_NEW(context->arena, struct catalog_delta_step)) == NULL)
-            return delta_exhausted(context->diag);
+        TRY(ALLOCATE(context->arena, step, 1, context->diag));
         *step = (struct catalog_delta_step){.next = work->steps, .of = of};
         work->steps = step;
     }
@@ -61,7 +60,7 @@ static status describe_log(struct table_edit *edit, struct catalog_delta_step *s
     struct delta_staged *staged =
         ARENA_ARRAY(context->arena, struct delta_staged, log.commit_count + 1);
     if (staged == NULL)
-        return delta_exhausted(context->diag);
+        return NO_MEMORY(context->diag);
     for (size_t i = 0; i < log.commit_count; i++)
         staged[i] = (struct delta_staged){log.commits[i].version, log.commits[i].file};
     step->request.state = log.state;
@@ -138,8 +137,7 @@ static status begin_client_commit(struct table_edit *edit, bool *out_skips, bool
         return OK;
     TRY(find_step(context, hash128(context->delta->uuid, edit->base.version), &step));
     if (step->is_ready) {
-        if ((edit->delta = ARENA_NEW(context->arena, struct table_delta)) == NULL)
-            return delta_exhausted(context->diag);
+        TRY(ALLOCATE(context->arena, edit->delta, 1, context->diag));
         edit->delta->step = step;
         edit->changed = true;
         return apply_own(edit, step->prepared.updates);
@@ -216,7 +214,7 @@ static status release(struct table_edit *edit, struct delta_state state)
     struct json_writer w;
 
     if (folder.data == NULL)
-        return delta_exhausted(edit->context->diag);
+        return NO_MEMORY(edit->context->diag);
     state.must_rebuild = true;
     json_writer_init(&w, &text);
     delta_state_write(&state, &w);
@@ -262,7 +260,7 @@ static status open_delta(struct table_edit *edit, enum delta_mode to)
     struct buf text = rows__buf(context);
 
     if (delta == NULL)
-        return delta_exhausted(context->diag);
+        return NO_MEMORY(context->diag);
     *delta = (struct table_delta){.from = (enum delta_mode)edit->base.delta_mode, .to = to};
     edit->delta = delta;
     TRY(delta__properties(context, edit->place->warehouse.id, edit->id, &delta->before));

@@ -107,7 +107,7 @@ status delta__snapshot(struct catalog_context *context, uint32_t warehouse, uint
 
     *out = NULL;
     if (rows.last_pack == NULL)
-        return delta_exhausted(context->diag);
+        return NO_MEMORY(context->diag);
     return id == TABLE_NO_SNAPSHOT ? OK : catalog_scan_snapshot(&rows, id, context->diag, out);
 }
 

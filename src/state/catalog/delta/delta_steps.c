@@ -30,7 +30,7 @@ static status keep_prepared(const struct catalog_delta_job *job, const struct de
             TRY(delta_copy(*values[i], arena, job->diag, values[i]));
     kept->name = arena_copy(arena, made->name);
     kept->updates = arena_copy(arena, made->updates);
-    return kept->name.data != NULL && kept->updates.data != NULL ? OK : delta_exhausted(job->diag);
+    return kept->name.data != NULL && kept->updates.data != NULL ? OK : NO_MEMORY(job->diag);
 }
 
 /* --- an Iceberg commit --- */
@@ -125,7 +125,7 @@ static status read_commit(const struct catalog_delta_job *job)
     struct buf body;
 
     if (staged == NULL || file.data == NULL)
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     for (size_t i = 0; i < request->staged_count; i++)
         staged[i] = request->staged[i];
     staged[request->staged_count] = *commit;

@@ -302,9 +302,7 @@ static status change_log(struct difference *self, struct catalog_hive *hive, boo
     int64_t current = json_i64_or(self->after, "current-snapshot-id", -1);
     size_t count = 0, kept = 0;
 
-    hive->log = ARENA_ARRAY(self->context->arena, const struct json *, json_size(all) + 1);
-    if (hive->log == NULL)
-        return FAIL(self->context->diag, NOMEM, "no memory to compare two metadata files");
+    TRY(ALLOCATE(self->context->arena, hive->log, json_size(all) + 1, self->context->diag));
     for (struct json_iter iter = json_iter(all); next_entry(self, &iter, &entry);)
         hive->log[count++] = entry;
     hive->replaces_log = removes;

@@ -63,9 +63,7 @@ static status read_locks(struct catalog_context *context, const struct json *row
     const struct json *json;
 
     queue->count = 0;
-    queue->locks = ARENA_ARRAY(context->arena, struct catalog_lock, json_size(row) + 1);
-    if (queue->locks == NULL)
-        return FAIL(context->diag, NOMEM, "no memory for the locks of a table");
+    TRY(ALLOCATE(context->arena, queue->locks, json_size(row) + 1, context->diag));
     for (struct json_iter iter = json_iter(row); json_next(&iter, NULL, &json);)
         TRY(rows__read_struct(context, json, &lock_fields, &queue->locks[queue->count++]));
     return OK;

@@ -76,9 +76,7 @@ static status take_log(struct table_edit *edit, const struct catalog_hive *hive)
 {
     if (hive->log_count == 0 && !hive->replaces_log)
         return OK;
-    edit->log = ARENA_ARRAY(edit->context->arena, struct table_log_entry, hive->log_count + 1);
-    if (edit->log == NULL)
-        return FAIL(edit->context->diag, NOMEM, "no memory for the snapshot log");
+    TRY(ALLOCATE(edit->context->arena, edit->log, hive->log_count + 1, edit->context->diag));
     edit->log_count = edit->log_capacity = hive->log_count;
     edit->log_cut = hive->replaces_log ? edit->base.next_log : 0;
     for (size_t i = 0; i < hive->log_count; i++) {

@@ -159,9 +159,7 @@ status catalog_policy_list(struct catalog_context *context, struct str warehouse
     TRY(find_home(context, warehouse, ident, &home));
     struct key prefix = key_in(home.warehouse.id, KEY_POLICY);
     key_u64(&prefix, home.namespace_id);
-    *out = ARENA_ARRAY(context->arena, struct catalog_policy, POLICIES_MAX);
-    if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list policies: no memory");
+    TRY(ALLOCATE(context->arena, *out, POLICIES_MAX, context->diag));
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     status result = take_rows(context, &home, cursor, *out, out_count);
     kv_close(cursor);

@@ -254,10 +254,7 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
         out->kept = choice.header.snapshot_count;
         return OK;
     }
-    choice.all =
-        ARENA_ARRAY(context->arena, struct kept_snapshot, choice.header.snapshot_count + 1);
-    if (choice.all == NULL)
-        return FAIL(context->diag, NOMEM, "could not list snapshots: no memory");
+    TRY(ALLOCATE(context->arena, choice.all, choice.header.snapshot_count + 1, context->diag));
     struct kv_cursor *cursor = NULL;
     TRY(packs_scan(context->view, context->arena, &choice.snapshots, 0, UINT64_MAX, context->diag,
                    &cursor));

@@ -12,11 +12,6 @@
 
 enum { REMOVED_MAX = 500 }; /* of each kind, in one commit */
 
-static status exhausted(struct diag *diag)
-{
-    return FAIL(diag, NOMEM, "could not look for unused schemas: no memory");
-}
-
 status expire_needs_read(const struct json *snapshot, struct arena *arena, struct diag *diag,
                          struct expire_needs *out)
 {
@@ -26,7 +21,7 @@ status expire_needs_read(const struct json *snapshot, struct arena *arena, struc
     *out = (struct expire_needs){
         .schema_id = -1, .may_have_keys = !str_is(keys, "0"), .list = arena_copy(arena, list)};
     (void)json_as_i32(json_get(snapshot, "schema-id"), &out->schema_id);
-    return out->list.data == NULL ? exhausted(diag) : OK;
+    return out->list.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 /* *out_needs_schemas: some spec has a column that only older schemas have. */
@@ -92,7 +87,7 @@ status expire_find_unused(struct catalog_context *context, uint32_t warehouse, u
     out->specs = ARENA_ARRAY(context->arena, int32_t, REMOVED_MAX);
     out->kept_lists = ARENA_ARRAY(context->arena, struct str, kept_count + 1);
     if (out->schemas == NULL || out->specs == NULL || out->kept_lists == NULL)
-        return exhausted(context->diag);
+        return NO_MEMORY(context->diag);
     out->last_list = last->list;
     for (size_t i = 0; i < kept_count; i++) {
         out->kept_lists[out->kept_list_count++] = kept[i].list;

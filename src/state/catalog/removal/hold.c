@@ -49,9 +49,7 @@ static void write_numbers(struct json_writer *w, const void *at)
 static status read_numbers(const struct fields_reader *reader, const struct json *value, void *at)
 {
     struct numbers *numbers = at;
-    numbers->items = ARENA_ARRAY(reader->arena, uint64_t, json_size(value) + 1);
-    if (numbers->items == NULL)
-        return FAIL(reader->diag, NOMEM, "could not read which tables are held: no memory");
+    TRY(ALLOCATE(reader->arena, numbers->items, json_size(value) + 1, reader->diag));
     for (; numbers->count < json_size(value); numbers->count++)
         if (!json_as_u64(json_at(value, numbers->count), &numbers->items[numbers->count]))
             return fields_refuse(reader, "an array of numbers");
@@ -117,9 +115,7 @@ static status find_tables(struct catalog_context *context, const struct catalog_
     size_t count = 0;
     TRY(catalog_overlapping_tables(context->view, context->arena, by, context->diag, &tables,
                                    &count));
-    out->items = ARENA_ARRAY(context->arena, uint64_t, count + 1);
-    if (out->items == NULL)
-        return FAIL(context->diag, NOMEM, "could not hold tables: no memory");
+    TRY(ALLOCATE(context->arena, out->items, count + 1, context->diag));
     out->items[out->count++] = by->object_id;
     for (size_t i = 0; i < count; i++)
         out->items[out->count++] = tables[i].object_id;

@@ -97,8 +97,7 @@ static status copy_member(struct catalog_context *context, const struct json *ro
                           struct str *out)
 {
     struct str text = json_text(row, key);
-    *out = arena_copy(context->arena, text);
-    return out->data != NULL ? OK : FAIL(context->diag, NOMEM, "no memory for a table's snapshots");
+    return TEXT_COPY(context->arena, *out, text, context->diag);
 }
 
 static status take_snapshot(struct catalog_context *context, struct str key, struct str value,

@@ -20,16 +20,11 @@ static void *list_push(struct arena *arena, struct view__list *list, size_t item
     return (char *)list->items + list->count++ * item_size;
 }
 
-static status no_memory(const struct view *view)
-{
-    return FAIL(view->diag, NOMEM, "could not hold a view: memory is exhausted");
-}
-
 status view__add_schema(struct view *view, struct view__schema schema)
 {
     struct view__schema *slot = list_push(view->arena, &view->schemas, sizeof(schema));
     if (slot == NULL)
-        return no_memory(view);
+        return NO_MEMORY(view->diag);
     *slot = schema;
     return OK;
 }
@@ -38,7 +33,7 @@ status view__add_version(struct view *view, struct view__version version)
 {
     struct view__version *slot = list_push(view->arena, &view->versions, sizeof(version));
     if (slot == NULL)
-        return no_memory(view);
+        return NO_MEMORY(view->diag);
     *slot = version;
     return OK;
 }
@@ -47,7 +42,7 @@ status view__add_entry(struct view *view, struct view__entry entry)
 {
     struct view__entry *slot = list_push(view->arena, &view->log, sizeof(entry));
     if (slot == NULL)
-        return no_memory(view);
+        return NO_MEMORY(view->diag);
     *slot = entry;
     return OK;
 }

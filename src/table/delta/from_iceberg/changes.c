@@ -112,7 +112,7 @@ static status take_target(struct targets *targets, struct str path)
     struct touched *file;
     targets->rows = NULL;
     if (key.data == NULL)
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     if (!targets->collects) {
         TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
         file->has_new_deletes = true;
@@ -127,7 +127,7 @@ static status take_target(struct targets *targets, struct str path)
         return OK;
     struct file_deletes *added = ARENA_NEW(job->arena, struct file_deletes);
     if (added == NULL)
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     *added = (struct file_deletes){
         file->deletes, targets->entry->sequence_number,
         arena_copy(job->arena, deletes->has_content_offset ? deletes->path : STR("")),
@@ -137,7 +137,7 @@ static status take_target(struct targets *targets, struct str path)
     targets->rows = deletes->has_content_offset ? NULL : &added->rows;
     if (!file->is_listed)
         targets->oldest = i64_min(targets->oldest, added->sequence_number);
-    return added->vector.data != NULL ? OK : delta_exhausted(job->diag);
+    return added->vector.data != NULL ? OK : NO_MEMORY(job->diag);
 }
 
 static status take_row(void *context, struct str path, uint64_t row, struct diag *diag)
@@ -259,8 +259,7 @@ static status read_side(struct delta_job *job, const struct json *snapshot, stru
     TRY(delta_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
                                         &out->lines, &out->count),
                     json_text(snapshot, "manifest-list"), job->diag));
-    out->is_own = ARENA_ARRAY(job->arena, bool, out->count + 1);
-    return out->is_own != NULL ? OK : delta_exhausted(job->diag);
+    return ALLOCATE(job->arena, out->is_own, out->count + 1, job->diag);
 }
 
 static status mark_own(struct delta_job *job, struct side *side, const struct side *other)

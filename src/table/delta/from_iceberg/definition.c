@@ -101,7 +101,7 @@ static status write_configuration(struct delta_job *job, struct json_writer *w)
         struct str version = arena_printf(job->arena, "%" PRId64, job->state.version);
         struct str time = arena_printf(job->arena, "%" PRId64, job->state.timestamp_ms);
         if (version.data == NULL || time.data == NULL)
-            return delta_exhausted(job->diag);
+            return NO_MEMORY(job->diag);
         jw_put_str(w, "delta.inCommitTimestampEnablementVersion", version);
         jw_put_str(w, "delta.inCommitTimestampEnablementTimestamp", time);
     }

@@ -103,7 +103,7 @@ static status write_loose_stats(struct delta_job *job, const struct delta_action
             delta_location_of_key(job->store->location, add->key, add->arena),
             (uint64_t)json_i64_or(add->body, "size", 0)};
         TRY(footer.location.data == NULL
-                ? delta_exhausted(job->diag)
+                ? NO_MEMORY(job->diag)
                 : delta_footer_read(job->store, &job->columns, &footer, add->arena, job->diag));
         rows = footer.file.rows;
     }
@@ -313,7 +313,7 @@ static status check_file(struct adder *adder, const struct data_file *file, cons
                                         (uint64_t)file->size_bytes, true};
     one->spec = spec;
     if (one->footer.location.data == NULL)
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     return adder->count == DELTA_BATCH ? check_batch(adder) : OK;
 }
 
@@ -398,7 +398,7 @@ static status write_new_files(struct delta_job *job)
     struct adder *adder = ARENA_NEW(job->arena, struct adder);
     status result = OK;
     if (adder == NULL)
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     adder->job = job;
     adder->checks_all = job->state.checks_footers || job->columns.is_mapped ||
                         moves_tracked_rows(job) || has_odd_names(&job->columns.root) ||

@@ -298,10 +298,8 @@ static status write_commit(struct delta_job *job, struct delta_prepared *out)
     job->state.timestamp_ms = i64_max(store->now_ms, before.timestamp_ms + 1);
     job->features = before.protocol == NULL ? 0 : delta_features_of(before.protocol);
     uuid_format(uuid_v4(&store->prng), uuid);
-    job->name = arena_printf(job->arena, "%020" PRId64 ".%.*s.json", job->state.version,
-                             UUID_TEXT_SIZE, uuid);
-    if (job->name.data == NULL)
-        return delta_exhausted(job->diag);
+    TRY(TEXT_PRINTF(job->arena, job->name, job->diag, "%020" PRId64 ".%.*s.json",
+                    job->state.version, UUID_TEXT_SIZE, uuid));
     TRY(write_info(job, (struct str){uuid, sizeof(uuid)}));
     if (job->request->to != DELTA_OFF)
         TRY(write_change(job));

@@ -122,7 +122,7 @@ static status write_fields(struct delta_job *job, const struct json *type,
     struct str *names = ARENA_ARRAY(job->arena, struct str, json_size(fields) + 1);
     size_t count = 0;
     if (names == NULL)
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     buf_str(out, STR("{\"type\":\"struct\",\"fields\":["));
     for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &json); count++) {
         names[count] = json_text(json, "name");
@@ -191,7 +191,7 @@ static status compare_schemas(struct delta_job *job, const struct schema *before
     for (size_t i = 0; i < schema_field_count(before); i++)
         if (schema_field_by_id(after, schema_field_at(before, i)->id) == NULL)
             delta__note_former(job, schema_field_at(before, i)->full_name);
-    return job->schema_defect.data != NULL ? OK : delta_exhausted(job->diag);
+    return job->schema_defect.data != NULL ? OK : NO_MEMORY(job->diag);
 }
 
 status delta__write_schema(struct delta_job *job, const struct delta_columns *old, struct buf *out)

@@ -16,7 +16,7 @@ status delta__end_line(struct delta_job *job)
         arena_printf(job->arena, "%.*s/" DELTA_LOG "/" DELTA_STAGED "/%.*s.part-%zu",
                      STR_ARG(job->store->location), STR_ARG(job->name), job->part_count);
     if (!ARENA_GROW(job->arena, job->parts, job->part_count, job->part_capacity))
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     TRY(delta_put(job->store, location, buf_view(&job->text), job->diag));
     job->parts[job->part_count++] = (struct delta_piece){{NULL, job->text.size}, location};
     buf_clear(&job->text);
@@ -27,7 +27,7 @@ status delta__store_text(struct delta_job *job, struct str location, uint64_t *o
 {
     if (location.data == NULL ||
         !ARENA_GROW(job->arena, job->parts, job->part_count, job->part_capacity))
-        return delta_exhausted(job->diag);
+        return NO_MEMORY(job->diag);
     job->parts[job->part_count] = (struct delta_piece){.bytes = buf_view(&job->text)};
     TRY(job->store->put_new(job->store, location, job->parts,
                             job->part_count + (job->text.size > 0), job->diag));

@@ -215,7 +215,7 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
                                         .doubted_from = INT64_MAX}};
     struct arena arena;
     if (location.data == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     delta_spellings_init(&commit.spellings, store->allocator);
     status result = store->reader.read(&store->reader, location, SMALL_COMMIT_BYTES, &arena,

@@ -149,7 +149,7 @@ static status add_spec(struct delta_draft *draft, struct buf *updates)
     const struct json *json;
     int64_t id = 0;
     if (specs == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     for (size_t i = 0; i < table->spec_count; i++) {
         specs[i] = table->specs[i];
         id = i64_max(id, (int64_t)specs[i].id + 1);
@@ -261,7 +261,7 @@ status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t fo
     struct str folder =
         arena_printf(draft->arena, "%.*s/" DELTA_ICEBERG_FOLDER, STR_ARG(draft->store->location));
     if (folder.data == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     begin(draft);
     draft->state = (struct delta_state){.version = -1};
     draft->table = (struct table){.format_version = format_version,

@@ -12,7 +12,7 @@ status foreign_create(struct delta_draft *draft)
 
     ASSERT(draft->foreign.key.size > 0);
     if (uuid == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     uuid_format(uuid_v4(&draft->store->prng), uuid);
     return delta_draft_create(draft, (struct str){uuid, UUID_TEXT_SIZE}, 2);
 }

@@ -71,7 +71,7 @@ static status put_vector(struct delta_snapshot *snapshot, struct new_file *one,
     struct data_file entry;
     out->location = delta_snapshot_file(snapshot, "-deletes.puffin", &one->arena);
     if (out->location.data == NULL)
-        return delta_exhausted(diag);
+        return NO_MEMORY(diag);
     TRY(moved_deletes_write(&vector, 1, out->location, &one->arena, diag, &out->bytes, &entry));
     return put_added(snapshot, &entry);
 }
@@ -143,7 +143,7 @@ static status describe(struct delta_snapshot *snapshot, struct str key, int64_t 
         .partition = ARENA_ARRAY(&one->arena, struct avro_datum, draft->spec->field_count + 1),
         .partition_count = draft->spec->field_count};
     if (file->path.data == NULL || file->partition == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     TRY(delta_partition_read(&draft->columns, values, &one->arena, draft->diag, file->partition));
     for (size_t i = 0; i < file->partition_count; i++)
         file->partition[i].id = draft->spec->fields[i].field_id;

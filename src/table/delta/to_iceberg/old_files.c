@@ -55,7 +55,7 @@ static status change_of(struct carry *carry, const struct data_file *file,
     struct str key =
         delta_key_of_location(carry->snapshot->draft->store->location, path, &carry->entry);
     if (key.data == NULL)
-        return delta_exhausted(carry->diag);
+        return NO_MEMORY(carry->diag);
     *out = carry->changes->find != NULL ? carry->changes->find(carry->changes, key)
                                         : id_set_find(&carry->changes->paths, delta_key_id(key));
     return OK;
@@ -68,7 +68,7 @@ static status remember(struct carry *carry, const struct data_file *file,
     struct arena *arena = &carry->snapshot->arena;
     struct data_file *copy = ARENA_NEW(arena, struct data_file);
     if (copy == NULL)
-        return delta_exhausted(carry->diag);
+        return NO_MEMORY(carry->diag);
     *copy = (struct data_file){.spec_id = file->spec_id,
                                .path = arena_copy(arena, file->path),
                                .record_count = file->record_count,
@@ -84,7 +84,7 @@ static status remember(struct carry *carry, const struct data_file *file,
                 NULL;
     }
     *out = copy;
-    return is_whole ? OK : delta_exhausted(carry->diag);
+    return is_whole ? OK : NO_MEMORY(carry->diag);
 }
 
 static status find_data(struct carry *carry, struct data_entry *entry)
@@ -192,7 +192,7 @@ static status carry_all(struct carry *carry)
                             &snapshot->arena, carry->diag, &lines, &count));
     bool *is_touched = ARENA_ARRAY(&snapshot->arena, bool, count + 1);
     if (is_touched == NULL)
-        return delta_exhausted(carry->diag);
+        return NO_MEMORY(carry->diag);
     TRY(find_all(carry, lines, count, is_touched));
     for (size_t i = 0; i < count; i++)
         small += is_small(carry, &lines[i]);

@@ -24,9 +24,7 @@ status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *
     arena_init(&snapshot->arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
         arena_init(&snapshot->open[i].arena, store->allocator, DELTA_ARENA_BYTES_MAX);
-    snapshot->files = ARENA_ARRAY(&snapshot->arena, struct new_file, DELTA_BATCH);
-    if (snapshot->files == NULL)
-        return delta_exhausted(draft->diag);
+    TRY(ALLOCATE(&snapshot->arena, snapshot->files, DELTA_BATCH, draft->diag));
     for (size_t i = 0; i < DELTA_BATCH; i++)
         arena_init(&snapshot->files[i].arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     return snapshot_writer_init(&snapshot->writer, &base, &snapshot->arena, draft->diag);
@@ -130,7 +128,7 @@ static status make_current(struct delta_snapshot *snapshot, struct str text)
     struct table_snapshot *current = ARENA_NEW(draft->arena, struct table_snapshot);
     struct json_writer w;
     if (current == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     TRY(delta_parse(text, draft->arena, draft->diag, &current->json));
     current->id = snapshot->writer.base.snapshot_id;
     table->current = current;
@@ -160,7 +158,7 @@ status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operat
     struct snapshot_made made;
     ASSERT(snapshot->file_count == 0);
     if (version.value.data == NULL)
-        return delta_exhausted(draft->diag);
+        return NO_MEMORY(draft->diag);
     for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
         TRY(close_manifest(snapshot, &snapshot->open[i]));
     TRY(snapshot_writer_finish(&snapshot->writer, operation,

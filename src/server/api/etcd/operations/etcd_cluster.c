@@ -53,9 +53,7 @@ bool etcd__is_learner(const struct node_status *node, uint64_t id)
 
 status etcd__node_status(struct etcd_call *call, struct node_status **out)
 {
-    *out = ARENA_NEW(call->exchange->arena, struct node_status);
-    if (*out == NULL)
-        return FAIL(&call->diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(call->exchange->arena, *out, 1, &call->diag));
     node_status(call->etcd->node, *out);
     return OK;
 }

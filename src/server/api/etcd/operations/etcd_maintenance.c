@@ -53,9 +53,7 @@ static status list_errors(struct coord_context *context, const struct node_statu
 {
     struct coord_alarms alarms;
     TRY(etcd__alarms(context, node, &alarms));
-    out->items = ARENA_ARRAY(context->arena, struct str, alarms.count + 1);
-    if (out->items == NULL)
-        return FAIL(context->diag, NOMEM, "out of memory");
+    TRY(ALLOCATE(context->arena, out->items, alarms.count + 1, context->diag));
     if (node->leader_id == 0)
         out->items[out->count++] = STR("etcdserver: no leader");
     for (size_t i = 0; i < alarms.count; i++)

@@ -238,9 +238,8 @@ static status find_password(struct etcd_call *call, struct etcd_hashing *out, bo
     if (!has_password) /* P1 */
         out->stored = (struct users_password){COST, STR("nobody"), STR("")};
     out->is_enforced = access.is_enforced;
-    out->client = arena_printf(exchange->arena, "%.*s %.*s", STR_ARG(exchange->caller->address),
-                               STR_ARG(request->users.user));
-    return out->client.data != NULL ? OK : FAIL(&call->diag, NOMEM, "out of memory");
+    return TEXT_PRINTF(exchange->arena, out->client, &call->diag, "%.*s %.*s",
+                       STR_ARG(exchange->caller->address), STR_ARG(request->users.user));
 }
 
 static void try_password(struct http_exchange *exchange)

@@ -123,11 +123,6 @@ static status malformed(const struct decoder *decoder)
     return FAIL(decoder->diag, INVALID, "the request is not a valid protobuf message");
 }
 
-static status no_memory(const struct decoder *decoder)
-{
-    return FAIL(decoder->diag, NOMEM, "could not read the request: out of memory");
-}
-
 static size_t count_field(struct str bytes, const struct wire_field *field)
 {
     struct cursor at = cursor_of(bytes);
@@ -150,7 +145,7 @@ static status reserve_lists(const struct decoder *decoder, const struct wire_mes
             continue;
         char *items = arena_alloc(decoder->arena, (list->count + more) * wire_item_size(field));
         if (items == NULL)
-            return no_memory(decoder);
+            return NO_MEMORY(decoder->diag);
         if (list->count > 0)
             memcpy(items, list->items, list->count * wire_item_size(field));
         list->items = items;
@@ -171,7 +166,7 @@ static status decode_message(const struct decoder *decoder, const struct wire_fi
         if (*pointer == NULL)
             *pointer = arena_zalloc(decoder->arena, field->message->size);
         if (*pointer == NULL)
-            return no_memory(decoder);
+            return NO_MEMORY(decoder->diag);
         return decode(decoder, field->message, bytes, depth - 1, *pointer);
     }
     if (field->kind == WIRE_MESSAGE)
