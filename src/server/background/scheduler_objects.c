@@ -6,7 +6,7 @@
  * names: a million are counted every 100 seconds.
  */
 #include "server/background/scheduler_internal.h"
-#include "state/catalog/warehouse.h"
+#include "state/catalog/warehouse/warehouse.h"
 #include "state/kv/keys.h"
 
 static const uint64_t pause_ns_min = UINT64_C(2000000000);

@@ -10,7 +10,7 @@
 #include "base/metric.h"
 #include "io/net/seal.h"
 #include "replica/node/node.h"
-#include "state/catalog/webhook.h"
+#include "state/catalog/events/webhook.h"
 
 struct webhook_sender;
 /* Starts the threads. The arguments must stay valid until webhook_sender_close. */

@@ -9,7 +9,7 @@
  * D3  The record of a request with a key is in the same batch as its effect.
  */
 #include "state/catalog/delta/delta.h"
-#include "state/catalog/events.h"
+#include "state/catalog/events/events.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/idempotency.h"
 #include "state/catalog/operations.h"

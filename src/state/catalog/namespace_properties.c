@@ -6,7 +6,7 @@
  * An update merges sorted keys, so its cost is n log n whatever a client sends. The lists in the
  * answer keep the order of the request. A key that is to be removed twice is reported once.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/operations.h"
 
 #include <stdlib.h>

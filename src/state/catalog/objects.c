@@ -7,7 +7,7 @@
  *     the batch that creates or drops the object.
  * O2  Nothing is created under a name that a table or a view already has.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/operations.h"

@@ -11,7 +11,7 @@
  * plain layout the uuid is left out, unless another object or a namespace has this folder.
  */
 #include "base/hash.h"
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/names.h"
 
 #include <inttypes.h>

@@ -12,7 +12,7 @@
 #include "state/access/owner.h"
 #include "state/access/tokens.h"
 #include "state/catalog/administration.h"
-#include "state/catalog/webhook.h"
+#include "state/catalog/events/webhook.h"
 
 enum { MANAGE_ANSWER_MAX = 64 << 20 };
 struct manage_call;

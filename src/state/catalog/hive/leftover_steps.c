@@ -6,7 +6,7 @@
  * L2  Either the rename takes that row away, or a finisher changes it before it deletes a copy. So
  *     a table never moves to a folder from which copies are missing.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/hive/hive_internal.h"
 
 status catalog_leftover_reserve(struct catalog_context *context,

@@ -2,7 +2,7 @@
 /*
  * names.c - finds and lists the three kinds of objects that Hive calls tables.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/hive/hive_internal.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
  * P1  A storage has its row while a partition has it. Its id is the first one from the hash of its
  *     bytes on that is free or has these bytes.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/hive/hive_internal.h"
 
 struct writer {

@@ -7,7 +7,7 @@
  * H2  A table outside the warehouse is only a name: tarn never touches its files.
  * H3  A table that moves gets its new name and its new folder in one log entry.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"

@@ -12,7 +12,7 @@
  */
 #include "state/catalog/removal/borrowing.h"
 
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/table/table.h"
 #include "state/kv/cluster_version.h"

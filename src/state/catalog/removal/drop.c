@@ -11,7 +11,7 @@
  *     metadata file.
  * D2  The job's row is deleted last, in the step that finds no other row.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/removal/borrowing.h"
 #include "state/catalog/removal/owner.h"
 #include "state/catalog/rows.h"

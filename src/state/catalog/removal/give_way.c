@@ -11,7 +11,7 @@
  *     files stay for the rest of its time, and it can be restored when the place is free again.
  * Y3  In the same way it stops being a guest of the folders of its write.*.path.
  */
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/screen.h"

@@ -4,7 +4,7 @@
  */
 #include "state/catalog/removal/holdings.h"
 
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/table/packs.h"
 #include "state/catalog/table/table.h"
 

@@ -5,7 +5,7 @@
  * From then on nothing is purged at the locations of such a table. Most files of its expired
  * snapshots are also files of the table as it is now, and no row will show which.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/removal/screen.h"
 
 /* Keeps the files of all objects that are being purged at the locations of the table. */

@@ -9,7 +9,7 @@
  * only the tables that the meter has seen (sharers.h).
  */
 #include "state/catalog/administration.h"
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/names.h"
 #include "state/catalog/removal/borrowing.h"
 #include "state/catalog/removal/sharers.h"

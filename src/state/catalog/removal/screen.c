@@ -8,7 +8,7 @@
  */
 #include "state/catalog/removal/screen.h"
 
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/removal/borrowing.h"
 #include "state/kv/cluster_version.h"
 

@@ -8,8 +8,8 @@
  * never ends: a restored backup may have a drop that was undone later.
  */
 #include "state/catalog/administration.h"
-#include "state/catalog/claims.h"
-#include "state/catalog/events.h"
+#include "state/catalog/claims/claims.h"
+#include "state/catalog/events/events.h"
 #include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/removal/owner.h"
 

@@ -13,7 +13,7 @@
  * B5  A client's own metadata file is the version's file. With a Delta log it only enters the
  *     metadata log: the Delta commit needs an outbox row, and may add updates of its own.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/table/table.h"
 
 #include <inttypes.h>

@@ -7,7 +7,7 @@
  * client gets only its document. Nothing of the table is visible until a commit with assert-create.
  */
 #include "base/timefmt.h"
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/stream.h"
 #include "state/catalog/table/table.h"

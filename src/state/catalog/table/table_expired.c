@@ -8,7 +8,7 @@
  * (server/background/removal/purge_files.c I6). So no file must be read when snapshots expire, and
  * no file can be forgotten.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/removal/cause.h"
 #include "state/catalog/table/table.h"
 

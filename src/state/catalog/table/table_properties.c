@@ -7,7 +7,7 @@
  * never parses this row.
  */
 #include "base/property.h"
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/property_map.h"
 #include "state/catalog/table/table.h"
 

@@ -5,7 +5,7 @@
  * A request that changes nothing is answered with the view as it is, and makes no version. Every
  * other request makes one metadata version: rows, an outbox row, and the file name in the answer.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/view/view_internal.h"
 
 status view__answer(const struct catalog__place *place, uint64_t id, struct str metadata_location,

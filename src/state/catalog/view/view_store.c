@@ -5,7 +5,7 @@
  * Every row goes through outbox__row_put and outbox__row_delete, so that a version whose
  * metadata.json is not written yet can still be read (outbox.c).
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/view/view_internal.h"
 
 struct writer {

@@ -15,7 +15,7 @@
  * G6  Nor does it lie where a partition of another Hive table does, unless its creator has
  *     `locate`.
  */
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/lookup.h"
 
 /* G3. The folder of a partition has a '=' in its name. */

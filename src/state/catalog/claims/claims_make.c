@@ -6,9 +6,9 @@
  * Row C <wh> z claims: {"views":bool,"after":id}, how far this has come. Until it is done, no
  * object gets a new location in the warehouse.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 #include "state/catalog/table/table.h"
-#include "state/catalog/warehouse.h"
+#include "state/catalog/warehouse/warehouse.h"
 
 static const char progress_name[] = "claims";
 

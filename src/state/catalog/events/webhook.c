@@ -10,9 +10,9 @@
  * H1  Both rows are written and deleted together, and have the same id. A report for an earlier
  *     webhook of the same name has another id, and is ignored.
  */
-#include "state/catalog/webhook.h"
+#include "state/catalog/events/webhook.h"
 
-#include "state/catalog/events.h"
+#include "state/catalog/events/events.h"
 
 #include <inttypes.h>
 

@@ -29,7 +29,7 @@
  *     folder, since these look for orphan files there. Tables that share a folder do not find each
  *     other; there may be thousands.
  */
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/kv/cluster_version.h"
 
 static const uint64_t credentials_ms = 3600 * 1000; /* the longest life of credentials */

@@ -10,7 +10,7 @@
  *
  * A path is cut to PATH_MAX_BYTES at a slash. The result lies around the folder, which is stricter.
  */
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/kv/cluster_version.h"
 
 enum { PATH_MAX_BYTES = 380 };

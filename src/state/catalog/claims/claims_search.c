@@ -2,7 +2,7 @@
 /*
  * claims_search.c - finds the owners of a location, and of those in and around it (claims.c, C3).
  */
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/hive/leftovers.h"
 
 static status keep(struct claims_search *search, struct claims_owner owner)

@@ -14,7 +14,7 @@
  * W3  A name is used in URLs as it is, and is no word of a route. So "/v1/<name>/..." is
  *     unambiguous.
  */
-#include "state/catalog/warehouse.h"
+#include "state/catalog/warehouse/warehouse.h"
 
 enum { WAREHOUSE_NAME_MAX = 128 };
 

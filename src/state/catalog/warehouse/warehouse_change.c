@@ -10,7 +10,7 @@
  * G2  Counters, idempotency records and, after a forced drop, rows of dropped tables may be left.
  *     The mark is deleted in the step that finds no other row.
  */
-#include "state/catalog/warehouse.h"
+#include "state/catalog/warehouse/warehouse.h"
 #include "state/kv/cluster_version.h"
 
 enum { GONE_DIGITS = 10 };

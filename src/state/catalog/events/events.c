@@ -17,7 +17,7 @@
  *
  * A commit costs one point read (the positions) and two rows.
  */
-#include "state/catalog/events.h"
+#include "state/catalog/events/events.h"
 
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"

@@ -2,7 +2,7 @@
 /*
  * claims_hive.c - the locations of Hive tables (claims.h).
  */
-#include "state/catalog/claims_internal.h"
+#include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"

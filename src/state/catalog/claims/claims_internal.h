@@ -3,7 +3,7 @@
 /*
  * claims_internal.h - what the files of the claims share. claims.c describes the rows.
  */
-#include "state/catalog/claims.h"
+#include "state/catalog/claims/claims.h"
 
 /* The members of a location's row. */
 enum claims_list {

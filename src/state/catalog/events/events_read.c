@@ -11,7 +11,7 @@
  * other clients use, too. If no event passes the filter, the answer has no events, and a token that
  * is further on.
  */
-#include "state/catalog/events.h"
+#include "state/catalog/events/events.h"
 
 #include <inttypes.h>
 #include <stdio.h>
