@@ -12,8 +12,8 @@
 #include "server/api/etcd/etcd.h"
 #include "server/api/events.h"
 #include "server/api/hive/hive.h"
-#include "server/background/body_cache.h"
-#include "server/background/publisher.h"
+#include "server/background/publish/body_cache.h"
+#include "server/background/publish/publisher.h"
 #include "server/conditions/board.h"
 #include "state/catalog/catalog.h"
 

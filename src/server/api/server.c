@@ -28,8 +28,8 @@
 #include "server/background/removal/drop_queue.h"
 #include "server/background/removal/gate.h"
 #include "server/background/removal/hive_leftovers.h"
-#include "server/background/scheduler.h"
-#include "server/background/webhook_sender.h"
+#include "server/background/scheduler/scheduler.h"
+#include "server/background/webhooks/webhook_sender.h"
 #include "state/jobs/jobs.h"
 
 #include <inttypes.h>

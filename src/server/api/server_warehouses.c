@@ -5,7 +5,7 @@
 #include "io/env/wake.h"
 #include "replica/node/proposal.h"
 #include "server/api/server_internal.h"
-#include "server/background/scheduler.h"
+#include "server/background/scheduler/scheduler.h"
 
 #include <limits.h>
 #include <stdlib.h>

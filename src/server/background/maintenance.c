@@ -16,9 +16,9 @@
 
 #include "base/hash.h"
 #include "replica/node/proposal.h"
-#include "server/background/catalog_work.h"
 #include "server/background/compaction_worth.h"
 #include "server/background/loop.h"
+#include "server/background/scheduler/catalog_work.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/owner.h"

@@ -3,7 +3,7 @@
  * document_test.c - a document that is put together from kept runs has the bytes of the one that is
  * read row by row: in every coding, of newer and older versions, after removals and times put back.
  */
-#include "server/background/document.h"
+#include "server/background/publish/document.h"
 
 #include "state/kv/keys.h"
 #include "table_support.h"

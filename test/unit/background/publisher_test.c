@@ -5,10 +5,10 @@
  * A store that fails is a real one: a file lies where the folder of the namespace must be. A slow
  * one is an S3 that waits before it does anything.
  */
-#include "server/background/publisher.h"
+#include "server/background/publish/publisher.h"
 
 #include "fake_s3.h"
-#include "server/background/writers.h"
+#include "server/background/publish/writers.h"
 #include "services_support.h"
 
 #include <dirent.h>

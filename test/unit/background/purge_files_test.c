@@ -10,7 +10,7 @@
 
 #include "io/removal/name_set.h"
 #include "lake_support.h"
-#include "server/background/publisher.h"
+#include "server/background/publish/publisher.h"
 #include "server/background/removal/drop_queue.h"
 #include "services_support.h"
 #include "state/kv/keys.h"

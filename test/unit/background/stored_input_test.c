@@ -5,7 +5,7 @@
  */
 #include "base/condition.h"
 #include "replica/node/proposal.h"
-#include "server/background/scheduler.h"
+#include "server/background/scheduler/scheduler.h"
 #include "services_support.h"
 
 #include <setjmp.h>

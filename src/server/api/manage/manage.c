@@ -11,7 +11,7 @@
  */
 #include "server/api/forward.h"
 #include "server/api/manage/manage_registry.h"
-#include "server/background/zones.h"
+#include "server/background/scheduler/zones.h"
 
 #include <inttypes.h>
 

@@ -6,7 +6,7 @@
  * fence.
  */
 #include "server/api/manage/manage_internal.h"
-#include "server/background/catalog_work.h"
+#include "server/background/scheduler/catalog_work.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
 #include "state/command/owned.h"

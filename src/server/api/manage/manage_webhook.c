@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_webhook.c - webhooks of a warehouse over HTTP (server/background/webhook_sender.h sends
- * the messages).
+ * manage_webhook.c - webhooks of a warehouse over HTTP (server/background/webhooks/webhook_sender.h
+ * sends the messages).
  *
  * A body has name, url, and any of: secret ("whsec_" and base64; without one the server makes one,
  * and returns it once), filter (operation-types, object-types, catalog-objects-by-name and -by-id,
@@ -11,7 +11,7 @@
 #include "base/redact.h"
 #include "io/object_store/profile.h"
 #include "server/api/manage/manage_internal.h"
-#include "server/background/webhook_sender.h"
+#include "server/background/webhooks/webhook_sender.h"
 #include "state/access/owner.h"
 #include "state/kv/cluster_version.h"
 

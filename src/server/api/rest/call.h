@@ -13,7 +13,7 @@
 #include "server/api/reading.h"
 #include "server/api/rest/vend.h"
 #include "server/api/writing.h"
-#include "server/background/document.h"
+#include "server/background/publish/document.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/removal/screen.h"
 #include "table/hive/adopt.h"

@@ -7,8 +7,8 @@
  * the files that are beyond the log's retention.
  */
 #include "base/property.h"
-#include "server/background/catalog_work.h"
 #include "server/background/delta/files.h"
+#include "server/background/scheduler/catalog_work.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"

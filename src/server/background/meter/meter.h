@@ -3,8 +3,8 @@
 /*
  * meter.h - the thread that keeps the meters up, and the task that does it at once.
  */
-#include "server/background/catalog_work.h"
 #include "server/background/meter/loads.h"
+#include "server/background/scheduler/catalog_work.h"
 
 struct meter_config {
     struct env *env;

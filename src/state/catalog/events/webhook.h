@@ -2,7 +2,7 @@
 #pragma once
 /*
  * webhook.h - webhooks: URLs that get the changes of a warehouse by HTTP, and how far each has
- * come. Pure, as administration.h. server/background/webhook_sender.c sends the messages.
+ * come. Pure, as administration.h. server/background/webhooks/webhook_sender.c sends the messages.
  */
 #include "state/catalog/catalog.h"
 

@@ -20,7 +20,7 @@
 #include "io/net/pool.h"
 #include "replica/node/proposal.h"
 #include "server/background/loop.h"
-#include "server/background/webhook_sender_internal.h"
+#include "server/background/webhooks/webhook_sender_internal.h"
 #include "state/access/owner.h"
 
 enum {

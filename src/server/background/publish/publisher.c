@@ -16,13 +16,13 @@
  * I3  A warehouse whose storage fails delays only itself: a round handles each warehouse
  *     separately, and only commits to this warehouse are refused.
  */
-#include "server/background/publisher.h"
+#include "server/background/publish/publisher.h"
 
 #include "base/hash.h"
 #include "replica/node/proposal.h"
 #include "server/background/loop.h"
+#include "server/background/publish/writers.h"
 #include "server/background/removal/gate.h"
-#include "server/background/writers.h"
 #include "table/delta/paths.h"
 
 #include <stdatomic.h>

@@ -10,7 +10,7 @@
  * D4  A verdict counts as long as its name belongs to the same table.
  */
 #include "base/condition.h"
-#include "server/background/scheduler_internal.h"
+#include "server/background/scheduler/scheduler_internal.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"

@@ -5,7 +5,7 @@
  * the cause.
  */
 #include "base/condition.h"
-#include "server/background/scheduler_internal.h"
+#include "server/background/scheduler/scheduler_internal.h"
 
 #include <inttypes.h>
 

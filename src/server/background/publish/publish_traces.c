@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* publish_traces.c - see publish_traces.h. */
-#include "server/background/publish_traces.h"
+#include "server/background/publish/publish_traces.h"
 
 #include "state/kv/keys.h"
 

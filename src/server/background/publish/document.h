@@ -8,7 +8,7 @@
  * every later version of the table, its loads, the answers to its commits and its metadata files.
  */
 #include "io/net/http/http_coding.h"
-#include "server/background/body_cache.h"
+#include "server/background/publish/body_cache.h"
 #include "state/catalog/catalog.h"
 
 struct document;

@@ -7,7 +7,7 @@
  */
 #include "io/env/thread.h"
 #include "server/background/removal/delete_batch.h"
-#include "server/background/scheduler_internal.h"
+#include "server/background/scheduler/scheduler_internal.h"
 #include "state/command/owned.h"
 #include "state/jobs/input.h"
 

@@ -12,7 +12,7 @@
  * Numbers that go below a table's policy need a confirmation. Without it, work for that one table
  * is refused, and work for many tables keeps what the policy keeps.
  */
-#include "server/background/catalog_work.h"
+#include "server/background/scheduler/catalog_work.h"
 
 #include "base/property.h"
 #include "server/background/meter/meter.h"

@@ -9,13 +9,13 @@
  * W3  A wait is tried once, when it arrives. Files that failed are left to the rounds of the
  *     publisher, whose rate is limited. So a store that is down gets few requests.
  */
-#include "server/background/writers.h"
+#include "server/background/publish/writers.h"
 
 #include "io/net/pool.h"
 #include "server/background/damage.h"
 #include "server/background/delta/files.h"
-#include "server/background/document.h"
-#include "server/background/publish_traces.h"
+#include "server/background/publish/document.h"
+#include "server/background/publish/publish_traces.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -10,7 +10,7 @@
 #include "base/base64.h"
 #include "base/timefmt.h"
 #include "io/net/digest.h"
-#include "server/background/webhook_sender_internal.h"
+#include "server/background/webhooks/webhook_sender_internal.h"
 
 #include <inttypes.h>
 

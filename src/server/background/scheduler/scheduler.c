@@ -10,8 +10,8 @@
  *     returns its tasks to the queue.
  * S3  Nothing is written while nothing is due.
  */
-#include "server/background/scheduler_internal.h"
-#include "server/background/zones.h"
+#include "server/background/scheduler/scheduler_internal.h"
+#include "server/background/scheduler/zones.h"
 
 static const uint64_t hour_ns = UINT64_C(3600000000000);
 static const uint64_t heartbeat_every_ns = UINT64_C(15000000000);

@@ -5,7 +5,7 @@
  * makes and sends it.
  */
 #include "io/net/http/transport.h"
-#include "server/background/webhook_sender.h"
+#include "server/background/webhooks/webhook_sender.h"
 
 struct webhook_sender_message {
     struct str id;

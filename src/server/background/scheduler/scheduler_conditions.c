@@ -8,7 +8,7 @@
  */
 #include "base/condition.h"
 #include "base/hash.h"
-#include "server/background/scheduler_internal.h"
+#include "server/background/scheduler/scheduler_internal.h"
 #include "state/catalog/events/webhook.h"
 #include "state/catalog/ident.h"
 #include "state/etcd/alarm.h"

@@ -7,7 +7,7 @@
  *     compressed. The coding is part of the key.
  * D2  A document needs memory for a piece of text, a run, and the coder.
  */
-#include "server/background/document.h"
+#include "server/background/publish/document.h"
 
 enum { TEXT_BYTES = 64 << 10, RUN_BYTES_MAX = 4 << 20, KEEP_BYTES = 512 << 10 };
 

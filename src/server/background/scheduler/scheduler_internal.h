@@ -4,10 +4,10 @@
  * scheduler_internal.h - what the two threads of the scheduler share.
  */
 #include "replica/node/proposal.h"
-#include "server/background/catalog_work.h"
 #include "server/background/damage.h"
 #include "server/background/loop.h"
-#include "server/background/scheduler.h"
+#include "server/background/scheduler/catalog_work.h"
+#include "server/background/scheduler/scheduler.h"
 #include "state/jobs/oldest.h"
 
 #include <stdatomic.h>

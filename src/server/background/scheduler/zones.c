@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* zones.c - see zones.h. */
-#include "server/background/zones.h"
+#include "server/background/scheduler/zones.h"
 
 enum { NAME_MAX_SIZE = 64 };
 

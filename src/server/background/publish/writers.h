@@ -6,7 +6,7 @@
  */
 #include "base/metric.h"
 #include "replica/node/node.h"
-#include "server/background/publisher.h"
+#include "server/background/publish/publisher.h"
 #include "server/background/stores.h"
 
 enum {

@@ -10,7 +10,7 @@
  */
 #include "base/metric.h"
 #include "replica/node/node.h"
-#include "server/background/body_cache.h"
+#include "server/background/publish/body_cache.h"
 #include "server/background/stores.h"
 
 struct gate;

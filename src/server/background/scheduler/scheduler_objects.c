@@ -5,7 +5,7 @@
  * No row has these numbers, so the names are counted. The pause after a count grows with the
  * names: a million are counted every 100 seconds.
  */
-#include "server/background/scheduler_internal.h"
+#include "server/background/scheduler/scheduler_internal.h"
 #include "state/catalog/warehouse/warehouse.h"
 #include "state/kv/keys.h"
 
