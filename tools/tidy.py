@@ -63,16 +63,16 @@ BANNED = [
     ("threads", re.compile(r"(?<![\w.>])(pthread_\w+|thrd_create|uv_thread_create)\s*\("),
      "io/env/", ["io/env", "io/net", "io/object_store", "replica/storage", "replica/node", "worker",
                  "server/background", "server/auth", "server/api", "server/recorder",
-                 "server/conditions", "cli", "io/kafka/cyrus.c"]),
+                 "server/conditions", "cli", "io/catalog", "io/kafka/cyrus.c"]),
     ("a thread without a name", calls("pthread_create", "thrd_create", "uv_thread_create"),
      "thread_start", ["io/env/thread.c"]),
     # Beside the gate and the stores: probes, and writers that take back their uncommitted files.
     ("deleting files", re.compile(r"\bops\s*->\s*(remove|remove_many)\b"),
      "server/background/removal/gate.h",
-     ["io/object_store", "worker/renewing_store.c", "server/background/removal/delete_batch.c",
+     ["io/object_store", "io/catalog/renewing_store.c", "server/background/removal/delete_batch.c",
       "server/background/removal/marker.c", "server/background/removal/journal.c",
       "server/background/removal/deleted_orphans.c", "server/api/manage/manage_validate.c",
-      "cli/verbs/verb_doctor.c", "worker/snapshot_commit.c", "worker/delta_files.c"]),
+      "cli/verbs/verb_doctor.c", "worker/snapshot_commit.c", "io/catalog/delta_files.c"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)

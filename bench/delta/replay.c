@@ -5,8 +5,8 @@
  *
  * usage: delta-replay file:///FOLDER
  */
+#include "io/catalog/delta_files.h"
 #include "table/delta/log.h"
-#include "worker/delta_files.h"
 
 #include <stdio.h>
 

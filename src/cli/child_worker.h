@@ -8,8 +8,8 @@
  */
 #include "cli/cli.h"
 #include "cli/settings.h"
+#include "io/catalog/catalog_client.h"
 #include "server/api/console/previewer.h"
-#include "worker/catalog_client.h"
 
 enum child_queue { CHILD_TABLES, CHILD_STREAMS };
 enum { CHILD_QUEUES = 2 };

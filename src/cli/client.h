@@ -7,7 +7,7 @@
  * Functions that return an int return an exit code: CLI_OK, or what print_problem gave.
  */
 #include "cli/print.h"
-#include "worker/catalog_client.h"
+#include "io/catalog/catalog_client.h"
 
 struct client {
     struct cli *cli;

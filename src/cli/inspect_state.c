@@ -7,10 +7,10 @@
 #include "cli/client.h"
 #include "cli/inspect.h"
 #include "cli/row_kind.h"
+#include "io/catalog/name.h"
 #include "replica/storage/lmdb_store.h"
 #include "state/catalog/catalog.h"
 #include "state/kv/keys.h"
-#include "worker/name.h"
 
 #include <inttypes.h>
 

@@ -9,8 +9,8 @@
  */
 #include "worker/file_check.h"
 
+#include "io/net/parallel.h"
 #include "table/delta/actions.h"
-#include "worker/parallel.h"
 
 #include <inttypes.h>
 

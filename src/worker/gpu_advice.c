@@ -7,12 +7,12 @@
  */
 #include "worker/gpu_advice.h"
 
+#include "io/net/parallel.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/usage/worth.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/duckdb/columns.h"
-#include "worker/parallel.h"
 
 #include <inttypes.h>
 

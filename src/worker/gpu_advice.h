@@ -3,8 +3,8 @@
 /*
  * gpu_advice.h - how well a table's files suit readers on GPUs, for a client without a task.
  */
+#include "io/catalog/remote_table.h"
 #include "io/env/env.h"
-#include "worker/remote_table.h"
 
 struct gpu_question {
     struct str warehouse;

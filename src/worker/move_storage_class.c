@@ -14,10 +14,10 @@
  * manifests that are done, and the totals.
  */
 #include "base/property.h"
+#include "io/net/parallel.h"
 #include "state/usage/worth.h"
 #include "table/iceberg/snapshot_write.h"
 #include "worker/manifest_walk.h"
-#include "worker/parallel.h"
 #include "worker/snapshot_commit.h"
 #include "worker/tiers.h"
 

@@ -3,8 +3,8 @@
 /*
  * sample_rows.h - some live rows of a table, read by a client without a task.
  */
+#include "io/catalog/remote_table.h"
 #include "io/env/env.h"
-#include "worker/remote_table.h"
 
 struct sample_rows {
     struct str warehouse;

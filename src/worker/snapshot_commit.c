@@ -4,7 +4,7 @@
  */
 #include "worker/snapshot_commit.h"
 
-#include "worker/parallel.h"
+#include "io/net/parallel.h"
 
 #include <inttypes.h>
 

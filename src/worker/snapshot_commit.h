@@ -4,8 +4,8 @@
  * snapshot_commit.h - writes the files of a snapshot that table/iceberg/snapshot_write.h has made,
  * and commits the snapshot under the fence of a task.
  */
+#include "io/catalog/remote_table.h"
 #include "table/iceberg/snapshot_write.h"
-#include "worker/remote_table.h"
 #include "worker/task.h"
 
 /* Reads the table's manifests from its store. */

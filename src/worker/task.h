@@ -14,8 +14,8 @@
  * commit under the old fence is refused. Files of a task that did not commit are orphans.
  */
 #include "base/log.h"
+#include "io/catalog/remote_table.h"
 #include "io/env/env.h"
-#include "worker/remote_table.h"
 
 #include <stdatomic.h>
 

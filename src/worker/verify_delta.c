@@ -4,6 +4,7 @@
  */
 #include "worker/verify_delta.h"
 
+#include "io/catalog/delta_files.h"
 #include "io/net/http/http_client.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
@@ -11,7 +12,6 @@
 #include "table/delta/tally.h"
 #include "table/delta/vector.h"
 #include "table/delta/whole.h"
-#include "worker/delta_files.h"
 
 #include <inttypes.h>
 

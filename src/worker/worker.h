@@ -8,8 +8,8 @@
  */
 #include "base/log.h"
 #include "base/metric.h"
+#include "io/catalog/catalog_client.h"
 #include "io/env/env.h"
-#include "worker/catalog_client.h"
 
 enum { WORKER_QUEUES_MAX = 8, WORKER_PARALLEL_MAX = 64, WORKER_PROGRAMS_MAX = 16 };
 /* A program that does the tasks of a kind instead of this one; see program.c. */

@@ -4,10 +4,10 @@
  * worker_internal.h - what the threads of a worker share. worker.c talks to the server for all of
  * them, worker_task.c is the work of each.
  */
+#include "io/catalog/spending.h"
 #include "io/gpu/hold.h"
 #include "worker/log_buffer.h"
 #include "worker/scratch.h"
-#include "worker/spending.h"
 #include "worker/task.h"
 #include "worker/worker.h"
 

@@ -6,7 +6,7 @@
  * A profile's token never travels over plain http to another machine.
  */
 #include "cli/cli.h"
-#include "worker/catalog_client.h"
+#include "io/catalog/catalog_client.h"
 
 /* The text itself, or for "@FILE" the text of that file. In the arena, without blanks at the end;
  * NULL stays NULL. */

@@ -6,9 +6,9 @@
 
 #include "cli/access/destination.h"
 #include "cli/print.h"
+#include "io/catalog/name.h"
 #include "io/net/http/http_client.h"
 #include "server/auth/jwt.h"
-#include "worker/name.h"
 
 enum {
     ANSWER_BYTES_MAX = 1 << 20,

@@ -3,7 +3,7 @@
 /*
  * scope.h - the object of a grant, as words ("table shop.orders") and as JSON (docs/access-api.md).
  */
-#include "worker/name.h"
+#include "io/catalog/name.h"
 
 enum scope_kind {
     SCOPE_SERVER,

@@ -13,8 +13,8 @@
  * small.
  */
 #include "cli/print.h"
+#include "io/catalog/catalog_client.h"
 #include "state/catalog/kind.h"
-#include "worker/catalog_client.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,6 @@
 net_lib = static_library('net',
-  'address.c', 'bcrypt.c', 'digest.c', 'log_sink.c', 'pool.c', 'process_metrics.c', 'seal.c',
+  'address.c', 'bcrypt.c', 'digest.c', 'log_sink.c', 'pool.c',
+  'parallel.c', 'process_metrics.c', 'seal.c',
   'signature.c', 'tls.c', 'tls_cert.c', 'trace.c',
   'http/authorities.c', 'http/grpc.c', 'http/http1_answer.c', 'http/http1_conn.c',
   'http/http1_head.c', 'http/http1_stream.c', 'http/http2_answer.c', 'http/http2_conn.c',

@@ -5,11 +5,11 @@
 #include "server/background/damage.h"
 
 #include "base/condition.h"
+#include "io/catalog/name.h"
 #include "server/background/delta/files.h"
 #include "state/catalog/delta/delta.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
-#include "worker/name.h"
 
 #include <inttypes.h>
 

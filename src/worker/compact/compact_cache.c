@@ -6,8 +6,8 @@
  * There are two generations. When the newer one is full, the older one is dropped. So the manifests
  * of the partitions at hand stay, however large the table is.
  */
+#include "io/net/parallel.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 
 enum { GENERATION_BYTES_MAX = 64 << 20, MANIFEST_BYTES_MAX = 512 << 20 };
 

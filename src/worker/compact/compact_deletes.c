@@ -7,8 +7,8 @@
  * read once for the whole group. Several are read by one statement: a stream of upserts adds one
  * for each data file with every commit, and a commit here must fit between two of those.
  */
+#include "io/net/parallel.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 #include "worker/scratch.h"
 
 enum { BATCH_FILES = 64, BATCH_BYTES = 64 << 20 };

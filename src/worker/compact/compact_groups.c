@@ -8,8 +8,8 @@
  * G3  A commit costs requests and a snapshot, whatever its size. So there are few commits, each
  *     with many groups or bytes.
  */
+#include "io/net/parallel.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 
 #include <inttypes.h>
 

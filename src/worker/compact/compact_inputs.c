@@ -3,8 +3,8 @@
  * compact_inputs.c - copies data files, and the deletes that apply to them, to this machine for the
  * data engine.
  */
+#include "io/net/parallel.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 
 #include <stdio.h>
 

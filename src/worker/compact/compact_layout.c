@@ -5,8 +5,8 @@
  * A manifest tells only the row groups, so the other rules cost a request for each file. With
  * `limits`, only new files are read, and only until the unfit ones are more than may be rewritten.
  */
+#include "io/net/parallel.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 
 enum { FILES_AT_ONCE = 256, FOOTER_MEMORY_BYTES = 256 << 20 };
 

@@ -4,9 +4,9 @@
  *
  * Inputs and outputs are local files in the task's scratch folder, which is emptied afterwards.
  */
+#include "io/net/parallel.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 #include "worker/scratch.h"
 #include "worker/worker_internal.h"
 

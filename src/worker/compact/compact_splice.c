@@ -3,9 +3,9 @@
  * compact_splice.c - lets the store copy a group's row groups into one file. Nothing is decoded,
  * and with an object store almost no data passes through this machine.
  */
+#include "io/net/parallel.h"
 #include "table/parquet/splice.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/parallel.h"
 
 struct splice {
     struct compact_job *job;

@@ -9,13 +9,13 @@
  */
 #include "base/id_set.h"
 #include "base/property.h"
+#include "io/catalog/delta_files.h"
 #include "table/delta/columns.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
 #include "table/delta/properties.h"
 #include "table/delta/settings.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/delta_files.h"
 
 struct tracking {
     struct delta_files files;

@@ -10,9 +10,9 @@
  *     schema in another way meanwhile, the rows are read again.
  */
 #include "io/net/http/http_client.h"
+#include "io/net/parallel.h"
 #include "table/iceberg/replace.h"
 #include "worker/ingest/ingest_internal.h"
-#include "worker/parallel.h"
 
 #include <inttypes.h>
 

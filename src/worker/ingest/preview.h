@@ -4,8 +4,8 @@
  * preview.h - what a pipeline would make of the first messages of its topics. It reads the brokers,
  * the schema registry and the catalog from this process, and changes none of them.
  */
+#include "io/catalog/catalog_client.h"
 #include "state/pipelines/definition.h"
-#include "worker/catalog_client.h"
 
 struct preview_options {
     const struct pipeline_definition *definition;

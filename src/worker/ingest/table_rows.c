@@ -2,8 +2,8 @@
 /*
  * table_rows.c - lists a snapshot's files, and matches data files with their deletes.
  */
+#include "io/net/parallel.h"
 #include "worker/ingest/table_rows_internal.h"
-#include "worker/parallel.h"
 
 #include <stdlib.h>
 

@@ -5,8 +5,8 @@
  * The data engine reads local files. Each call copies them into a folder of its own, and removes
  * it afterwards.
  */
+#include "io/net/parallel.h"
 #include "worker/ingest/table_rows_internal.h"
-#include "worker/parallel.h"
 #include "worker/scratch.h"
 
 #include <stdlib.h>

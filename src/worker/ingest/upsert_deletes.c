@@ -12,10 +12,10 @@
  *     has POSITION_FILES_MAX of them, the next one has all rows and replaces the others.
  * D3  Only manifests that lose a file are rewritten, and small ones when there are many.
  */
+#include "io/net/parallel.h"
 #include "table/iceberg/moved_deletes.h"
 #include "table/parquet/position_file.h"
 #include "worker/ingest/upsert_internal.h"
-#include "worker/parallel.h"
 
 #include <inttypes.h>
 

@@ -4,7 +4,7 @@
  */
 #include "base/suggest.h"
 #include "cli/print.h"
-#include "worker/name.h"
+#include "io/catalog/name.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /*
  * remote_table_test.c - the table that a task names, and what is not sent to a catalog.
  */
-#include "worker/remote_table.h"
+#include "io/catalog/remote_table.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

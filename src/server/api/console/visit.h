@@ -7,11 +7,11 @@
  * A page runs on a thread of the console and may wait. It learns everything about the catalog from
  * the API's own handlers, as the visitor. So it cannot show what the API would refuse.
  */
+#include "io/catalog/name.h"
 #include "io/net/http/http_local.h"
 #include "server/api/api.h"
 #include "server/api/console/html.h"
 #include "server/api/console/previewer.h"
-#include "worker/name.h"
 
 enum { PAGE_ROWS = 50, VISIT_BYTES_MAX = 256 << 20 };
 

@@ -3,10 +3,10 @@
 /*
  * cost.h - what the files of the routes /management/v1/cost share (docs/cost.md).
  */
+#include "io/catalog/name.h"
 #include "server/api/manage/manage_internal.h"
 #include "state/catalog/removal/holdings.h"
 #include "state/usage/worth.h"
-#include "worker/name.h"
 
 /* --- query.c --- */
 

@@ -2,8 +2,8 @@
 /*
  * manage_conditions.c - the conditions of the cluster, as far as they concern the caller.
  */
+#include "io/catalog/name.h"
 #include "server/api/manage/manage_internal.h"
-#include "worker/name.h"
 
 /* A subject that names no object concerns only the operators. */
 static bool find_object(struct access_context *access, const struct finding *finding,

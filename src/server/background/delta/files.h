@@ -3,8 +3,8 @@
 /*
  * files.h - a table's files as a node may use them, and the publishing of a Delta commit.
  */
+#include "io/catalog/delta_files.h"
 #include "state/catalog/catalog.h"
-#include "worker/delta_files.h"
 
 struct delta_table_files {
     struct delta_files all;

@@ -11,6 +11,7 @@
 #include "server/background/meter/pass.h"
 
 #include "base/condition.h"
+#include "io/catalog/name.h"
 #include "replica/node/proposal.h"
 #include "server/background/damage.h"
 #include "server/background/meter/census.h"
@@ -18,7 +19,6 @@
 #include "state/catalog/lookup.h"
 #include "state/catalog/removal/sharers.h"
 #include "state/kv/cluster_version.h"
-#include "worker/name.h"
 
 #include <inttypes.h>
 

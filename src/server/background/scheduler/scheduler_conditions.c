@@ -8,13 +8,13 @@
  */
 #include "base/condition.h"
 #include "base/hash.h"
+#include "io/catalog/name.h"
 #include "server/background/scheduler/scheduler_internal.h"
 #include "state/catalog/events/webhook.h"
 #include "state/catalog/ident.h"
 #include "state/etcd/alarm.h"
 #include "state/jobs/input.h"
 #include "state/jobs/names.h"
-#include "worker/name.h"
 
 #include <inttypes.h>
 #include <stdio.h>

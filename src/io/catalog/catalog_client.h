@@ -8,9 +8,9 @@
  * lost. So send only requests that may be carried out twice.
  */
 #include "base/json.h"
+#include "io/catalog/name.h"
 #include "io/net/http/transport.h"
 #include "io/object_store/measures.h"
-#include "worker/name.h"
 
 /* A source of a token that changes while the program runs. Any thread may ask it. */
 struct remote_tokens {

@@ -10,15 +10,15 @@
  * T4  If the environment has keys for S3 but names no endpoint, the warehouse's endpoint is used.
  *     Otherwise requests would go to the cloud, where a stranger may have a bucket of that name.
  */
-#include "worker/remote_table.h"
+#include "io/catalog/remote_table.h"
 
 #include "base/prng.h"
 #include "base/property.h"
 #include "base/uuid.h"
+#include "io/catalog/renewing_store.h"
+#include "io/catalog/spending.h"
 #include "io/env/env.h"
 #include "state/catalog/lookup.h"
-#include "worker/renewing_store.h"
-#include "worker/spending.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

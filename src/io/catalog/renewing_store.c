@@ -7,7 +7,7 @@
  * N2  One thread renews the keys, and the others continue with the old ones, which are still valid.
  *     A failed renewal is repeated, and is a failure only once the old keys have expired.
  */
-#include "worker/renewing_store.h"
+#include "io/catalog/renewing_store.h"
 
 #include <pthread.h>
 

@@ -4,9 +4,9 @@
  * remote_table.h - tables as a worker sees them: loaded from a catalog with the keys to their
  * files, and changed under the fence of a task.
  */
+#include "io/catalog/catalog_client.h"
 #include "io/object_store/object.h"
 #include "table/iceberg/table.h"
-#include "worker/catalog_client.h"
 
 /* All texts and values live in the arena that the table was loaded into. */
 struct remote_table {

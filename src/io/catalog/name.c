@@ -2,7 +2,7 @@
 /*
  * name.c - dotted names with quotes, to and from text and URL paths.
  */
-#include "worker/name.h"
+#include "io/catalog/name.h"
 
 status name_read(const struct json *levels, struct diag *diag, struct name *out)
 {

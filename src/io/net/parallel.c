@@ -2,7 +2,7 @@
 /*
  * parallel.c - threads that take the next index until there is none.
  */
-#include "worker/parallel.h"
+#include "io/net/parallel.h"
 
 #include "io/net/pool.h"
 

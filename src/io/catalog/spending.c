@@ -2,7 +2,7 @@
 /*
  * spending.c - see spending.h.
  */
-#include "worker/spending.h"
+#include "io/catalog/spending.h"
 
 #include "io/env/thread.h"
 

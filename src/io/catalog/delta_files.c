@@ -2,11 +2,11 @@
 /*
  * delta_files.c - see delta_files.h.
  */
-#include "worker/delta_files.h"
+#include "io/catalog/delta_files.h"
 
+#include "io/net/parallel.h"
 #include "io/object_store/profile.h"
 #include "table/delta/paths.h"
-#include "worker/parallel.h"
 
 enum { PAGE_BYTES = 64 << 20, REQUESTS = 16, LOCAL_THREADS = 4 };
 

@@ -2,7 +2,7 @@
 /*
  * catalog_client.c - sends requests to a catalog, and repeats them when needed.
  */
-#include "worker/catalog_client.h"
+#include "io/catalog/catalog_client.h"
 
 #include "io/net/http/http_client.h"
 
