@@ -3,7 +3,7 @@
 /*
  * programs.h - the programs for Spark and Trino that come with tarn.
  */
-#include "worker/worker.h"
+#include "worker/run/worker.h"
 
 /* Adds the programs of the engine "spark" or "trino" to a worker that has none yet. USAGE,
  * NOT_FOUND. */

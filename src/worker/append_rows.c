@@ -11,7 +11,7 @@
 
 #include "table/parquet/metrics.h"
 #include "worker/duckdb/json_rows.h"
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 
 enum { ENGINE_BYTES = 1 << 30 };
 

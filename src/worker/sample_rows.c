@@ -8,7 +8,7 @@
 #include "worker/compact/compact_internal.h"
 #include "worker/duckdb/columns.h"
 #include "worker/duckdb/show_rows.h"
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 #include "worker/suspicion.h"
 
 enum { FILES_MAX = 64, MEMORY_BYTES = 512 << 20, FETCHED_BYTES_MAX = 1 << 30, REQUESTS = 4 };

@@ -3,7 +3,7 @@
  * task.c - what task.h offers to the code that does a task's work.
  */
 #include "state/jobs/jobs.h"
-#include "worker/worker_internal.h"
+#include "worker/run/worker_internal.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -7,7 +7,7 @@
 #include "cli/args.h"
 #include "cli/pipeline/pipeline.h"
 #include "cli/verb.h"
-#include "worker/ingest/preview.h"
+#include "worker/ingest/preview/preview.h"
 
 #include <inttypes.h>
 

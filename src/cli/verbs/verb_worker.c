@@ -16,7 +16,7 @@
 #include "io/net/process_metrics.h"
 #include "io/net/tracing/tracer.h"
 #include "state/jobs/jobs.h"
-#include "worker/worker.h"
+#include "worker/run/worker.h"
 
 #include <sched.h>
 #include <signal.h>

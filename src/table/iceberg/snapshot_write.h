@@ -90,7 +90,7 @@ int64_t snapshot_writer_oldest_data(const struct snapshot_writer *writer);
 /*
  * A property of the summary: the time when data was last added (ms, as text). A "replace" snapshot
  * adds no data. It records this time because its parent may expire, and the age of rows is counted
- * from there (worker/expire_rows.c).
+ * from there (worker/kinds/expire_rows.c).
  */
 #define SNAPSHOT_DATA_SINCE "expire-rows.base-ms"
 

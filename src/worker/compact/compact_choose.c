@@ -4,7 +4,7 @@
  * files.
  */
 #include "worker/compact/compact_internal.h"
-#include "worker/tiers.h"
+#include "worker/kinds/tiers.h"
 
 enum { PARTED_SHARE = 10 };
 

@@ -9,7 +9,7 @@
  */
 #include "io/net/parallel.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 
 enum { BATCH_FILES = 64, BATCH_BYTES = 64 << 20 };
 

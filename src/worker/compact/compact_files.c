@@ -6,7 +6,7 @@
 #include "table/parquet/offset_index.h"
 #include "table/parquet/splice.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/worker_internal.h"
+#include "worker/run/worker_internal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #include "io/net/parallel.h"
 #include "table/parquet/layout.h"
 #include "worker/compact/compact_internal.h"
-#include "worker/scratch.h"
-#include "worker/worker_internal.h"
+#include "worker/run/scratch.h"
+#include "worker/run/worker_internal.h"
 
 #include <stdio.h>
 

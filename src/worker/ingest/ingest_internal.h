@@ -14,8 +14,8 @@
 #include "state/pipelines/streams.h"
 #include "table/writer/rows.h"
 #include "worker/decode/format.h"
-#include "worker/ingest/key_index.h"
-#include "worker/ingest/upsert.h"
+#include "worker/ingest/upsert/key_index.h"
+#include "worker/ingest/upsert/upsert.h"
 
 enum {
     INGEST_PROBLEM_MAX = 600,

@@ -7,7 +7,7 @@
  */
 #include "io/net/parallel.h"
 #include "worker/ingest/table_rows_internal.h"
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 
 #include <stdlib.h>
 

@@ -12,7 +12,7 @@
  * be read, such as ORC or Avro, gets only the statistics of its partitions, and the result says so.
  */
 #include "base/property.h"
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 #include "worker/statistics/statistics_internal.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  * age_test.c - how old files are told to be, and which moves pay.
  */
 #include "../../support/parsed_table.h"
-#include "worker/tiers.h"
+#include "worker/kinds/tiers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /*
  * key_index_test.c - the index of keys against a plain array, and on disks that fail.
  */
-#include "worker/ingest/key_index.h"
+#include "worker/ingest/upsert/key_index.h"
 
 #include "env_sim.h"
 

@@ -5,7 +5,7 @@
  * Folders are made and removed under ROOT/lock. So no process removes a new folder that is not
  * locked yet as one that a dead process left.
  */
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 
 #include "io/net/http/http_client.h"
 

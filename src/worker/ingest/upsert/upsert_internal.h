@@ -10,9 +10,9 @@
  * U3  Only an attempt to commit breaks that: it adds its rows to the sets, and the next attempt
  *     takes them out again before it uses the index.
  */
-#include "worker/ingest/key_index.h"
 #include "worker/ingest/table_rows.h"
-#include "worker/ingest/upsert.h"
+#include "worker/ingest/upsert/key_index.h"
+#include "worker/ingest/upsert/upsert.h"
 
 /* A data file whose keys are in the index. */
 struct known_file {

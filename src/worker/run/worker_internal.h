@@ -6,10 +6,10 @@
  */
 #include "io/catalog/spending.h"
 #include "io/gpu/hold.h"
-#include "worker/log_buffer.h"
-#include "worker/scratch.h"
+#include "worker/run/log_buffer.h"
+#include "worker/run/scratch.h"
+#include "worker/run/worker.h"
 #include "worker/task.h"
-#include "worker/worker.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -3,10 +3,10 @@
  * preview.c - see preview.h. All messages wait as samples of their tables. Then each table is
  * loaded or guessed, and gets its rows in memory.
  */
-#include "worker/ingest/preview.h"
+#include "worker/ingest/preview/preview.h"
 
 #include "worker/ingest/ingest_connect.h"
-#include "worker/ingest/preview_internal.h"
+#include "worker/ingest/preview/preview_internal.h"
 
 enum { MEMORY_BYTES = 1 << 30, REJECTIONS_SHOWN = 5 };
 

@@ -7,7 +7,7 @@
  * E2  A number in another unit than the stated one may look very old. So both bounds of a file and
  *     its partition must be probable times, by the rule that pipelines have (base/calendar.h).
  */
-#include "worker/age.h"
+#include "worker/kinds/age.h"
 
 #include "base/calendar.h"
 #include "table/schema/schema.h"

@@ -4,8 +4,8 @@
  * value as a reader would get it.
  */
 #include "worker/duckdb/show_rows.h"
-#include "worker/ingest/preview_internal.h"
-#include "worker/scratch.h"
+#include "worker/ingest/preview/preview_internal.h"
+#include "worker/run/scratch.h"
 
 enum { ENGINE_BYTES = 512 << 20 };
 

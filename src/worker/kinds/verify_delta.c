@@ -2,7 +2,7 @@
 /*
  * verify_delta.c - see verify_delta.h.
  */
-#include "worker/verify_delta.h"
+#include "worker/kinds/verify_delta.h"
 
 #include "io/catalog/delta_files.h"
 #include "io/net/http/http_client.h"

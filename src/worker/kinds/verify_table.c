@@ -14,8 +14,8 @@
  */
 #include "base/property.h"
 #include "table/delta/actions.h"
-#include "worker/manifest_walk.h"
-#include "worker/verify_delta.h"
+#include "worker/kinds/manifest_walk.h"
+#include "worker/kinds/verify_delta.h"
 
 #include <inttypes.h>
 

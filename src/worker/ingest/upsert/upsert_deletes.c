@@ -15,7 +15,7 @@
 #include "io/net/parallel.h"
 #include "table/iceberg/moved_deletes.h"
 #include "table/parquet/position_file.h"
-#include "worker/ingest/upsert_internal.h"
+#include "worker/ingest/upsert/upsert_internal.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
 /*
  * repair_report.c - see repair_report.h.
  */
-#include "worker/repair_report.h"
+#include "worker/kinds/repair_report.h"
 
 #include "table/delta/actions.h"
 #include "table/iceberg/manifest_spec.h"

@@ -5,7 +5,7 @@
  * The sums count all files. The list has as many as fit into the result of a task.
  */
 #include "table/iceberg/data_file.h"
-#include "worker/file_check.h"
+#include "worker/kinds/file_check.h"
 
 struct repair_report {
     struct worker_task *task;

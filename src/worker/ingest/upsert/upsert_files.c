@@ -7,7 +7,7 @@
  * new data files. So a compaction, a rollback and the first commit of a task are the same case.
  */
 #include "state/pipelines/definition.h"
-#include "worker/ingest/upsert_internal.h"
+#include "worker/ingest/upsert/upsert_internal.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
  * W4  A worker that drains gives endless tasks back, since it would wait for them for ever.
  */
 #include "io/env/thread.h"
-#include "worker/worker_internal.h"
+#include "worker/run/worker_internal.h"
 
 #include <inttypes.h>
 #include <time.h>

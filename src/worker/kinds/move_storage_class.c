@@ -17,9 +17,9 @@
 #include "io/net/parallel.h"
 #include "state/usage/worth.h"
 #include "table/iceberg/snapshot_write.h"
-#include "worker/manifest_walk.h"
+#include "worker/kinds/manifest_walk.h"
+#include "worker/kinds/tiers.h"
 #include "worker/snapshot_commit.h"
-#include "worker/tiers.h"
 
 #include <inttypes.h>
 #include <pthread.h>

@@ -8,8 +8,8 @@
 #include "io/net/http/http_client.h"
 #include "state/jobs/input.h"
 #include "state/jobs/jobs.h"
+#include "worker/run/worker_internal.h"
 #include "worker/suspicion.h"
-#include "worker/worker_internal.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
 /*
  * log_buffer.c - see log_buffer.h.
  */
-#include "worker/log_buffer.h"
+#include "worker/run/log_buffer.h"
 
 #include "state/jobs/jobs.h"
 

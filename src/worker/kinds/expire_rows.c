@@ -17,7 +17,7 @@
  */
 #include "base/property.h"
 #include "table/iceberg/replace.h"
-#include "worker/age.h"
+#include "worker/kinds/age.h"
 #include "worker/snapshot_commit.h"
 
 #include <inttypes.h>

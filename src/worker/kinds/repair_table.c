@@ -17,8 +17,8 @@
 #include "base/property.h"
 #include "table/delta/actions.h"
 #include "table/iceberg/replace.h"
-#include "worker/file_check.h"
-#include "worker/repair_report.h"
+#include "worker/kinds/file_check.h"
+#include "worker/kinds/repair_report.h"
 #include "worker/snapshot_commit.h"
 #include "worker/suspicion.h"
 

@@ -2,7 +2,7 @@
 /*
  * tiers.c - see tiers.h.
  */
-#include "worker/tiers.h"
+#include "worker/kinds/tiers.h"
 
 #include "base/property.h"
 

@@ -11,7 +11,7 @@
  */
 #include "io/env/process.h"
 #include "state/jobs/jobs.h"
-#include "worker/worker_internal.h"
+#include "worker/run/worker_internal.h"
 
 #include <inttypes.h>
 

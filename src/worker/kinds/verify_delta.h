@@ -4,7 +4,7 @@
  * verify_delta.h - checks that the Delta log of a table can be read, and has the
  * files of the current snapshot.
  */
-#include "worker/file_check.h"
+#include "worker/kinds/file_check.h"
 
 /* Checks the newest version of the log, if the table has one. `is_thorough`: also the older
  * commits, and the files that the newest version names. Faults go to the check's `found`.

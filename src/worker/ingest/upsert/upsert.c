@@ -5,7 +5,7 @@
  * The changes are sorted by key. A put or a delete deletes the rows of the key's earlier changes,
  * and all of its rows that the index has.
  */
-#include "worker/ingest/upsert_internal.h"
+#include "worker/ingest/upsert/upsert_internal.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
  * its trace would not either. So its span ends when it has connected, and each commit is a trace of
  * its own with a link to that span.
  */
-#include "worker/worker_internal.h"
+#include "worker/run/worker_internal.h"
 
 static void use(struct worker_task *task, struct span span)
 {

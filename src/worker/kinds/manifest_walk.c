@@ -2,7 +2,7 @@
 /*
  * manifest_walk.c - see manifest_walk.h.
  */
-#include "worker/manifest_walk.h"
+#include "worker/kinds/manifest_walk.h"
 
 #include <stdlib.h>
 

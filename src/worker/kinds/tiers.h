@@ -10,7 +10,7 @@
  * are read.
  */
 #include "io/object_store/profile.h"
-#include "worker/age.h"
+#include "worker/kinds/age.h"
 
 enum tier { TIER_HOT, TIER_WARM, TIER_COLD, TIER_COUNT }; /* as enum usage_class */
 

@@ -7,7 +7,7 @@
  * K2  An Avro file that is cut off between two blocks can be parsed. So a manifest is compared with
  *     its line in the list, and an empty list with the snapshot's summary.
  */
-#include "worker/file_check.h"
+#include "worker/kinds/file_check.h"
 
 #include "io/net/parallel.h"
 #include "table/delta/actions.h"

@@ -2,7 +2,7 @@
 /*
  * preview_read.c - reads as many first messages as a new table's schema is guessed from.
  */
-#include "worker/ingest/preview_internal.h"
+#include "worker/ingest/preview/preview_internal.h"
 
 enum { READ_WAIT_MS = 100, READ_MS_MOST = 15000 };
 

@@ -14,10 +14,10 @@
  *     A new directory takes at most half of what its shard has left; then its slots are wider.
  * K3  Files are open only while they are used, since a worker may have many indexes.
  */
-#include "worker/ingest/key_index.h"
+#include "worker/ingest/upsert/key_index.h"
 
 #include "table/iceberg/value.h"
-#include "worker/scratch.h"
+#include "worker/run/scratch.h"
 
 #include <stdio.h>
 
