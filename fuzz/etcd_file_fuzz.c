@@ -10,27 +10,27 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct import {
     struct etcd_file_visitor visitor;
-    struct coord_context context;
-    struct coord_import step;
+    struct keyspace_context context;
+    struct keyspace_import step;
 };
 
 static status send_step(struct import *import)
 {
     bool again = false;
-    status result = coord_import(&import->context, &import->step, &again);
+    status result = keyspace_import(&import->context, &import->step, &again);
     import->step.step++;
     import->step.records.count = import->step.leases.count = 0;
     return result;
 }
 
-static status add_record(struct etcd_file_visitor *self, const struct coord_record *record)
+static status add_record(struct etcd_file_visitor *self, const struct keyspace_record *record)
 {
     struct import *import = CONTAINER_OF(self, struct import, visitor);
     import->step.records.items[import->step.records.count++] = *record;
     return send_step(import);
 }
 
-static status add_lease(struct etcd_file_visitor *self, struct coord_lease lease)
+static status add_lease(struct etcd_file_visitor *self, struct keyspace_lease lease)
 {
     struct import *import = CONTAINER_OF(self, struct import, visitor);
     import->step.leases.items[import->step.leases.count++] = lease;
@@ -55,8 +55,8 @@ static status see_user(struct etcd_file_auth_visitor *self, const struct etcd_fi
 
 static status import_file(const struct etcd_file *file, struct arena *arena, struct kv_batch *batch)
 {
-    struct coord_record record;
-    struct coord_lease lease;
+    struct keyspace_record record;
+    struct keyspace_lease lease;
     struct import import = {{add_record, add_lease},
                             {.batch = batch, .arena = arena},
                             {1, 0, file->revision, file->compacted, {&record, 0}, {&lease, 0}}};

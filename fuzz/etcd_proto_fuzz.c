@@ -18,11 +18,11 @@ static struct str encoded(struct arena *arena, const struct wire_message *messag
     return (struct str){bytes, size};
 }
 
-static void check_request(struct arena *arena, struct coord_request *request)
+static void check_request(struct arena *arena, struct keyspace_request *request)
 {
-    struct coord_context context = {.arena = arena};
-    status result = coord_check(&context, request);
-    ASSERT(is_ok(result) == (context.error == COORD_ERROR_NONE) || result.code == STATUS_NOMEM);
+    struct keyspace_context context = {.arena = arena};
+    status result = keyspace_check(&context, request);
+    ASSERT(is_ok(result) == (context.error == KEYSPACE_ERROR_NONE) || result.code == STATUS_NOMEM);
 }
 
 static status decoded(struct arena *arena, const struct wire_message *message, struct str bytes,
@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buf_init(&json, &arena, 1 << 26);
     void *first = arena_alloc(&arena, message->size);
     void *second = arena_alloc(&arena, message->size);
-    struct coord_request *request = ARENA_NEW(&arena, struct coord_request);
+    struct keyspace_request *request = ARENA_NEW(&arena, struct keyspace_request);
     ASSERT(first != NULL && second != NULL && request != NULL);
     if (is_ok(decoded(&arena, message, bytes, data[0] >= 128, first))) {
         struct str once = encoded(&arena, message, first);
@@ -60,7 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (is_ok(decoded(&arena, message, buf_view(&json), true, second)))
             ASSERT(str_eq(once, encoded(&arena, message, second)));
         request->kind = (int32_t)method->kind;
-        if (is_request && request->kind != COORD_NOTHING && message->field_count > 0) {
+        if (is_request && request->kind != KEYSPACE_NOTHING && message->field_count > 0) {
             memcpy(&request->range, first, message->size);
             check_request(&arena, request);
         }

@@ -11,15 +11,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena arena;
     struct diag diag = {.count = 0};
-    struct coord_fence fence;
+    struct keyspace_fence fence;
     struct kv_batch *batch = NULL;
     arena_init(&arena, allocator_heap(), 1 << 20);
-    if (is_ok(coord_fence_parse((struct str){(const char *)data, size}, &diag, &fence)) &&
+    if (is_ok(keyspace_fence_parse((struct str){(const char *)data, size}, &diag, &fence)) &&
         is_ok(kv_batch_create(&arena, NULL, &diag, &batch))) {
-        struct coord_context context = {
+        struct keyspace_context context = {
             .view = kv_batch_reader(batch), .arena = &arena, .diag = &diag};
         ASSERT(fence.key.size == 0 || str_starts(fence.key, fence.lock));
-        ASSERT(coord_fence_check(&context, &fence).code == STATUS_LOCK_NOT_HELD);
+        ASSERT(keyspace_fence_check(&context, &fence).code == STATUS_LOCK_NOT_HELD);
     }
     arena_deinit(&arena);
     return 0;

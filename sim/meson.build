@@ -14,7 +14,7 @@ core_sim_sources = files('core_check.c', 'core_client.c', 'core_disk.c', 'core_e
   'queue.c', 'rare.c', 'tell.c')
 world_sim_sources = files('world_access.c', 'world_access_command.c', 'world_access_judge.c',
   'world_catalog.c', 'world_client.c', 'world_fault.c',
-  'world_coord.c', 'world_coord_client.c', 'world_coord_judge.c', 'world_coord_watch.c',
+  'world_keyspace.c', 'world_keyspace_client.c', 'world_keyspace_judge.c', 'world_keyspace_watch.c',
   'world_removal.c',
   'world_delta.c', 'world_delta_judge.c', '../test/support/memory_store.c',
   'world_jobs.c', 'world_jobs_judge.c',

@@ -38,7 +38,7 @@ enum {
 struct world;
 struct world_access;
 struct world_catalog;
-struct world_coord;
+struct world_keyspace;
 struct world_jobs;
 struct world_streams;
 struct world_delta;
@@ -168,7 +168,7 @@ enum world_event_type {
     WORLD_STOP,
     WORLD_HELLO,
     WORLD_CLIENT,
-    WORLD_COORD,
+    WORLD_KEYSPACE,
     WORLD_NEMESIS,
     WORLD_HEAL
 };
@@ -231,16 +231,16 @@ struct world {
     struct kv_digest digests[WORLD_DIGESTS_MAX]; /* by applied index; zero: not seen */
     uint64_t next_value;
     uint64_t acked_writes;
-    struct world_catalog *catalog; /* NULL: nobody uses it */
-    struct world_jobs *jobs;       /* NULL: there are no workers */
-    struct world_streams *streams; /* NULL: there is no pipeline */
-    struct world_delta *delta;     /* NULL: no table has a Delta log */
-    struct world_removal *removal; /* NULL: no file is deleted */
-    struct world_access *access;   /* NULL: there are no users */
-    struct world_coord *coord;     /* NULL: nobody uses etcd's keys */
-    uint64_t next_index;           /* of the log, to be judged */
-    hlc_stamp stamp;               /* of the entry before */
-    bool is_over;                  /* what is answered now is not judged */
+    struct world_catalog *catalog;   /* NULL: nobody uses it */
+    struct world_jobs *jobs;         /* NULL: there are no workers */
+    struct world_streams *streams;   /* NULL: there is no pipeline */
+    struct world_delta *delta;       /* NULL: no table has a Delta log */
+    struct world_removal *removal;   /* NULL: no file is deleted */
+    struct world_access *access;     /* NULL: there are no users */
+    struct world_keyspace *keyspace; /* NULL: nobody uses etcd's keys */
+    uint64_t next_index;             /* of the log, to be judged */
+    hlc_stamp stamp;                 /* of the entry before */
+    bool is_over;                    /* what is answered now is not judged */
 };
 
 /* world_run.c */

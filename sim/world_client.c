@@ -10,9 +10,9 @@
 #include "sim/world.h"
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
-#include "sim/world_coord.h"
 #include "sim/world_delta.h"
 #include "sim/world_jobs.h"
+#include "sim/world_keyspace.h"
 #include "sim/world_removal.h"
 #include "sim/world_streams.h"
 
@@ -264,8 +264,8 @@ void world_forwarded(struct world *world, struct world_node *node,
         world_access_forwarded(world, node, message);
         return;
     }
-    if (world_coord_is((struct str){message->bytes, message->size})) {
-        world_coord_forwarded(world, node, message);
+    if (world_keyspace_is((struct str){message->bytes, message->size})) {
+        world_keyspace_forwarded(world, node, message);
         return;
     }
     ASSERT(message->size == sizeof(words));
@@ -399,8 +399,8 @@ void world_client_turn(struct world *world)
             world_removal_turn(world, node);
         else if (world_access_wants_turn(world))
             world_access_turn(world, node);
-        else if (world_coord_wants_turn(world))
-            world_coord_turn(world, node);
+        else if (world_keyspace_wants_turn(world))
+            world_keyspace_turn(world, node);
         else if (world->catalog != NULL && world_chance(world, 1, 2))
             world_catalog_turn(world, node);
         else if (what < 2)
@@ -446,7 +446,7 @@ size_t world_open_operations(const struct world *world)
     size_t count = 0;
     for (const struct world_operation *at = world->open; at != NULL; at = at->next)
         count++;
-    count += world_access_open(world) + world_coord_open(world);
+    count += world_access_open(world) + world_keyspace_open(world);
     return count + (world->catalog == NULL ? 0 : world_catalog_open(world));
 }
 

@@ -44,7 +44,7 @@ void world_delta_create(struct world *world)
 {
     uint64_t mixed = (world->options->seed + 1) * UINT64_C(0x9E3779B97F4A7C15);
     if (world->jobs != NULL || world->catalog != NULL || world->access != NULL ||
-        world->coord != NULL || world->streams != NULL ||
+        world->keyspace != NULL || world->streams != NULL ||
         (mixed >> 30) % 8 != 3) /* none of those in seeds.txt */
         return;
     world->delta = mem_zalloc(sizeof(*world->delta));

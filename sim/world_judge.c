@@ -8,9 +8,9 @@
  */
 #include "sim/world_access.h"
 #include "sim/world_catalog_internal.h"
-#include "sim/world_coord.h"
 #include "sim/world_delta.h"
 #include "sim/world_jobs.h"
+#include "sim/world_keyspace.h"
 #include "sim/world_removal.h"
 #include "sim/world_streams.h"
 
@@ -69,8 +69,8 @@ static void look_at(struct world *world, const struct raft_entry *entry)
         look_at_catalog(world, &payload, entry->index);
     if (world->access != NULL)
         world_access_committed(world, entry->index, payload);
-    if (world->coord != NULL)
-        world_coord_committed(world, entry->index, payload);
+    if (world->keyspace != NULL)
+        world_keyspace_committed(world, entry->index, payload);
     if (world->streams != NULL)
         world_streams_committed(world, entry->index, payload);
     if (world->delta != NULL)
@@ -86,7 +86,7 @@ void world_committed(struct world *world, struct world_node *node)
     const struct raft *raft = replica_raft(node->replica);
     struct kv_store *store = replica_store(node->replica);
     bool is_judged = world->catalog != NULL || world->jobs != NULL || world->access != NULL ||
-                     world->coord != NULL || world->streams != NULL || world->delta != NULL ||
+                     world->keyspace != NULL || world->streams != NULL || world->delta != NULL ||
                      world->removal != NULL;
     if (raft == NULL || store == NULL || !is_judged)
         return;

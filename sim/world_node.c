@@ -641,7 +641,7 @@ void world_event(struct world *world, struct sim_event *event)
     case WORLD_STOP:
     case WORLD_HELLO:
     case WORLD_CLIENT:
-    case WORLD_COORD:
+    case WORLD_KEYSPACE:
     case WORLD_NEMESIS:
     case WORLD_HEAL: break;
     }

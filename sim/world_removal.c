@@ -62,7 +62,7 @@ void world_removal_create(struct world *world)
 {
     uint64_t mixed = (world->options->seed + 1) * UINT64_C(0x9E3779B97F4A7C15);
     if (world->jobs != NULL || world->catalog != NULL || world->access != NULL ||
-        world->coord != NULL || world->streams != NULL || world->delta != NULL ||
+        world->keyspace != NULL || world->streams != NULL || world->delta != NULL ||
         ((mixed >> 30) % 8 != 4 && (mixed >> 30) % 8 != 6)) /* none of those in seeds.txt */
         return;
     world->removal = mem_zalloc(sizeof(*world->removal));

@@ -6,9 +6,9 @@
 #include "sim/world.h"
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
-#include "sim/world_coord.h"
 #include "sim/world_delta.h"
 #include "sim/world_jobs.h"
+#include "sim/world_keyspace.h"
 #include "sim/world_removal.h"
 #include "sim/world_streams.h"
 
@@ -101,7 +101,7 @@ static void of_world(struct world *world, const struct sim_event *event)
     case WORLD_STOP: world_restart(world, node); break;
     case WORLD_HELLO: hello(world); break;
     case WORLD_CLIENT: world_client_turn(world); break;
-    case WORLD_COORD: world_coord_tick(world); break;
+    case WORLD_KEYSPACE: world_keyspace_tick(world); break;
     case WORLD_NEMESIS: world_nemesis(world); break;
     case WORLD_HEAL: world_heal(world); break;
     case WORLD_WAKE:
@@ -234,7 +234,7 @@ static void play(struct world *world)
     world_jobs_finish(world);
     world_streams_finish(world);
     world_delta_finish(world);
-    world_coord_finish(world);
+    world_keyspace_finish(world);
     judge(world);
 }
 
@@ -262,7 +262,7 @@ static void end(struct world *world)
     world_delta_destroy(world);
     world_removal_destroy(world);
     world_access_destroy(world);
-    world_coord_destroy(world);
+    world_keyspace_destroy(world);
     sim_queue_deinit(&world->queue);
     metrics_destroy(world->metrics);
     mem_free(world);
@@ -284,11 +284,11 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
         draw(world);
         world_jobs_create(world);
         world_access_create(world);
-        world_coord_create(world);
+        world_keyspace_create(world);
         world_streams_create(world);
         world_delta_create(world);
         world_removal_create(world);
-        if (world->coord != NULL || !options->only_keys)
+        if (world->keyspace != NULL || !options->only_keys)
             play(world);
     }
     end(world);

@@ -75,7 +75,7 @@ void world_streams_create(struct world *world)
 {
     uint64_t mixed = (world->options->seed + 1) * UINT64_C(0x9E3779B97F4A7C15);
     if (world->jobs != NULL || world->catalog != NULL || world->access != NULL ||
-        world->coord != NULL || (mixed >> 20) % 8 != 0) /* none of those in seeds.txt */
+        world->keyspace != NULL || (mixed >> 20) % 8 != 0) /* none of those in seeds.txt */
         return;
     world->streams = mem_zalloc(sizeof(*world->streams));
     ASSERT(world->streams != NULL);

@@ -24,7 +24,7 @@ static bool is_old(const struct world_node *node)
 /* Users and leases need programs of version 2. */
 static uint32_t any_wire(struct world *world)
 {
-    uint32_t oldest = world->access != NULL || world->coord != NULL ? WIRE_VERSION_PULSE : 1;
+    uint32_t oldest = world->access != NULL || world->keyspace != NULL ? WIRE_VERSION_PULSE : 1;
     if (world_chance(world, 1, 2))
         return WIRE_VERSION_PULSE;
     return oldest + (uint32_t)prng_below(&world->prng, WIRE_VERSION_MAX - oldest + 1);

@@ -29,7 +29,7 @@ struct import {
     struct etcd_file file;
     struct remote remote;
     struct arena scratch; /* of one request */
-    struct coord_import step;
+    struct keyspace_import step;
     size_t step_bytes;
     uint64_t records_sent;
     uint64_t told_ns;
@@ -119,7 +119,7 @@ static void tell_progress(struct import *import)
 
 static status send_step(struct import *import)
 {
-    struct coord_import *step = &import->step;
+    struct keyspace_import *step = &import->step;
     struct call call = {ETCD_IMPORT_GATEWAY, &etcd_import_request, step};
     do
         TRY(send_repeatedly(import, &call));
@@ -134,13 +134,14 @@ static status send_step(struct import *import)
 static status make_room(struct import *import, size_t bytes)
 {
     size_t items = import->step.records.count + import->step.leases.count;
-    if (items == COORD_IMPORT_ITEMS_MAX || (items > 0 && import->step_bytes + bytes > STEP_BYTES))
+    if (items == KEYSPACE_IMPORT_ITEMS_MAX ||
+        (items > 0 && import->step_bytes + bytes > STEP_BYTES))
         TRY(send_step(import));
     import->step_bytes += bytes;
     return OK;
 }
 
-static status add_record(struct etcd_file_visitor *self, const struct coord_record *record)
+static status add_record(struct etcd_file_visitor *self, const struct keyspace_record *record)
 {
     struct import *import = CONTAINER_OF(self, struct import, visitor);
     TRY(make_room(import, record->kv.key.size + record->kv.value.size));
@@ -148,7 +149,7 @@ static status add_record(struct etcd_file_visitor *self, const struct coord_reco
     return OK;
 }
 
-static status add_lease(struct etcd_file_visitor *self, struct coord_lease lease)
+static status add_lease(struct etcd_file_visitor *self, struct keyspace_lease lease)
 {
     struct import *import = CONTAINER_OF(self, struct import, visitor);
     TRY(make_room(import, 0));
@@ -248,12 +249,13 @@ static status demand_login(struct import *import)
 static status send_all(struct import *import)
 {
     struct cli *cli = import->cli;
-    struct coord_import *step = &import->step;
+    struct keyspace_import *step = &import->step;
     struct remote_options options;
     step->revision = import->file.revision;
     step->compacted = import->file.compacted;
-    step->records.items = ARENA_ARRAY(cli->arena, struct coord_record, COORD_IMPORT_ITEMS_MAX);
-    step->leases.items = ARENA_ARRAY(cli->arena, struct coord_lease, COORD_IMPORT_ITEMS_MAX);
+    step->records.items =
+        ARENA_ARRAY(cli->arena, struct keyspace_record, KEYSPACE_IMPORT_ITEMS_MAX);
+    step->leases.items = ARENA_ARRAY(cli->arena, struct keyspace_lease, KEYSPACE_IMPORT_ITEMS_MAX);
     if (step->records.items == NULL || step->leases.items == NULL)
         return FAIL(import->diag, NOMEM, "memory is exhausted");
     cli->env->ops->random(cli->env, &step->id, sizeof(step->id));

@@ -17,7 +17,7 @@ struct node_task writing_task(struct http_exchange *exchange,
 }
 
 status writing_fence(const struct http_exchange *exchange, struct diag *diag,
-                     struct coord_fence *out)
+                     struct keyspace_fence *out)
 {
     struct str text = credentials_of(exchange).fence;
     for (size_t i = 0; i < exchange->header_count; i++) {
@@ -28,5 +28,5 @@ status writing_fence(const struct http_exchange *exchange, struct diag *diag,
             return FAIL(diag, INVALID, "a request may have only one Tarn-Fence, and has two");
         text = header->value.data != NULL ? header->value : STR("");
     }
-    return text.data == NULL ? OK : coord_fence_parse(text, diag, out);
+    return text.data == NULL ? OK : keyspace_fence_parse(text, diag, out);
 }

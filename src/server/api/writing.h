@@ -16,4 +16,4 @@ struct node_task writing_task(struct http_exchange *exchange,
 /* The fence of a lock, from the header Tarn-Fence or from the token. *out stays as it is if the
  * request has none. INVALID. */
 status writing_fence(const struct http_exchange *exchange, struct diag *diag,
-                     struct coord_fence *out);
+                     struct keyspace_fence *out);

@@ -5,7 +5,7 @@
  * their bodies.
  */
 #include "state/access/access.h"
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
 /* A snapshot that only `append` allows, by the word of its summary. The caller of the check
  * must compare its manifests with its parent's. A snapshot without a parent can lose no rows. */
@@ -73,6 +73,6 @@ status access_view_author(struct access_context *access, const struct catalog_re
                           const struct access_object *object, struct str *out);
 
 /* keys_check.c */
-status access_check_keys(struct access_context *access, const struct coord_request *request);
+status access_check_keys(struct access_context *access, const struct keyspace_request *request);
 /* DENIED: a snapshot of a client without `write` does more than an append. */
 status access_refuse_append(struct access_context *access, struct str why);

@@ -12,7 +12,7 @@
 
 #include <inttypes.h>
 
-_Static_assert((int)CATALOG_LOCK_NAME_MAX == (int)COORD_LOCK_NAME_MAX,
+_Static_assert((int)CATALOG_LOCK_NAME_MAX == (int)KEYSPACE_LOCK_NAME_MAX,
                "a fence can name every lock that a table demands");
 
 static struct command_context context_of(const struct command *command,
@@ -35,11 +35,11 @@ static struct command_context context_of(const struct command *command,
                                              .zones = command->zones,
                                              .traceparent = entry->traceparent,
                                              .diag = diag},
-                                    .coord = {.batch = entry->batch,
-                                              .view = view,
-                                              .arena = entry->arena,
-                                              .prng = entry->prng,
-                                              .diag = diag}};
+                                    .keyspace = {.batch = entry->batch,
+                                                 .view = view,
+                                                 .arena = entry->arena,
+                                                 .prng = entry->prng,
+                                                 .diag = diag}};
 }
 
 static status mutate(const struct command *command, struct command_context *context,
@@ -109,15 +109,15 @@ static status note_maintenance(const struct command *command, struct command_con
 static status check_lock(const struct command *command, struct command_context *context,
                          struct diag *diag)
 {
-    struct coord_context coord = context->coord;
-    struct coord_request keys = {.kind = COORD_RANGE};
-    coord.diag = diag;
-    TRY(coord_fence_keys(&coord, &command->lock, &keys.range));
+    struct keyspace_context keyspace = context->keyspace;
+    struct keyspace_request keys = {.kind = KEYSPACE_RANGE};
+    keyspace.diag = diag;
+    TRY(keyspace_fence_keys(&keyspace, &command->lock, &keys.range));
     context->access.catalog.diag = diag;
     status allowed = access_check_keys(&context->access, &keys);
     context->access.catalog.diag = context->catalog.diag;
     TRY(allowed);
-    return coord_fence_check(&coord, &command->lock);
+    return keyspace_fence_check(&keyspace, &command->lock);
 }
 
 /*

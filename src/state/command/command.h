@@ -23,8 +23,8 @@
 #include "state/access/audit.h"
 #include "state/access/requests.h"
 #include "state/catalog/catalog.h"
-#include "state/etcd/coord.h"
 #include "state/etcd/fence.h"
+#include "state/etcd/keyspace.h"
 #include "state/pipelines/streams.h"
 
 struct command;
@@ -33,7 +33,7 @@ struct command;
 struct command_context {
     struct catalog_context catalog;
     struct jobs_context jobs;
-    struct coord_context coord;
+    struct keyspace_context keyspace;
     struct access_context access;    /* only for the command of a client */
     struct streams_writer *pipeline; /* of the command's task; NULL: none */
     bool had_happened;               /* a commit was sent again without an idempotency key */
@@ -66,7 +66,7 @@ struct command {
     const struct catalog_options *options;
     struct jobs_zones zones; /* for operations on schedules */
     struct command_fence fence;
-    struct coord_fence lock; /* if the writer does not hold it, nothing changes: LOCK_NOT_HELD */
+    struct keyspace_fence lock; /* if the writer does not hold it, nothing changes: LOCK_NOT_HELD */
     const struct access_caller *caller; /* NULL: tarn's own work, which needs no privilege */
     enum access_rule_id rule;           /* with a caller */
     const struct audit_options *audit;  /* NULL: no record is made */

@@ -7,24 +7,25 @@
  */
 #include "state/etcd/alarm.h"
 
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
-status coord_alarms_read(struct coord_context *context, size_t spare, struct coord_alarms *out)
+status keyspace_alarms_read(struct keyspace_context *context, size_t spare,
+                            struct keyspace_alarms *out)
 {
     struct key key = key_etcd_alarms();
-    struct coord_alarms all = {
-        ARENA_ARRAY(context->arena, struct coord_alarm, COORD_ALARMS_MAX + spare), 0};
+    struct keyspace_alarms all = {
+        ARENA_ARRAY(context->arena, struct keyspace_alarm, KEYSPACE_ALARMS_MAX + spare), 0};
     struct str row = STR("");
     bool found = false;
     if (all.items == NULL)
-        return coord__no_memory(context);
+        return keyspace__no_memory(context);
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     struct cursor at = cursor_of(found ? row : STR(""));
-    while (!at.failed && cursor_left(&at) > 0 && all.count < COORD_ALARMS_MAX) {
-        struct coord_alarm *alarm = &all.items[all.count++];
+    while (!at.failed && cursor_left(&at) > 0 && all.count < KEYSPACE_ALARMS_MAX) {
+        struct keyspace_alarm *alarm = &all.items[all.count++];
         alarm->member_id = cursor_varint(&at);
         alarm->type = cursor_u8(&at);
-        at.failed |= alarm->type != COORD_ALARM_NOSPACE && alarm->type != COORD_ALARM_CORRUPT;
+        at.failed |= alarm->type != KEYSPACE_ALARM_NOSPACE && alarm->type != KEYSPACE_ALARM_CORRUPT;
     }
     if (at.failed || cursor_left(&at) > 0)
         return rows__corrupt(context, "alarms");
@@ -32,7 +33,7 @@ status coord_alarms_read(struct coord_context *context, size_t spare, struct coo
     return OK;
 }
 
-size_t coord_alarm_find(const struct coord_alarms *alarms, struct coord_alarm alarm)
+size_t keyspace_alarm_find(const struct keyspace_alarms *alarms, struct keyspace_alarm alarm)
 {
     size_t at = 0;
     while (at < alarms->count &&
@@ -41,14 +42,14 @@ size_t coord_alarm_find(const struct coord_alarms *alarms, struct coord_alarm al
     return at;
 }
 
-static status save(struct coord_context *context, const struct coord_alarms *all)
+static status save(struct keyspace_context *context, const struct keyspace_alarms *all)
 {
     struct key key = key_etcd_alarms();
-    struct coord_space space;
+    struct keyspace_space space;
     struct buf row;
     TRY(space__open(context, &space));
     space.alarms = 0;
-    buf_init(&row, context->arena, (size_t)COORD_ALARMS_MAX * 16);
+    buf_init(&row, context->arena, (size_t)KEYSPACE_ALARMS_MAX * 16);
     for (size_t i = 0; i < all->count; i++) {
         buf_varint(&row, all->items[i].member_id);
         buf_byte(&row, (char)all->items[i].type);
@@ -60,19 +61,19 @@ static status save(struct coord_context *context, const struct coord_alarms *all
                            : kv_put(context->batch, key_str(&key), buf_view(&row), context->diag);
 }
 
-status coord_alarm_set(struct coord_context *context, struct coord_alarm alarm, bool is_raised,
-                       bool *out_was_raised)
+status keyspace_alarm_set(struct keyspace_context *context, struct keyspace_alarm alarm,
+                          bool is_raised, bool *out_was_raised)
 {
-    struct coord_alarms all = {.count = 0};
-    ASSERT(alarm.type == COORD_ALARM_NOSPACE || alarm.type == COORD_ALARM_CORRUPT);
-    TRY(coord_alarms_read(context, 0, &all));
-    size_t at = coord_alarm_find(&all, alarm);
+    struct keyspace_alarms all = {.count = 0};
+    ASSERT(alarm.type == KEYSPACE_ALARM_NOSPACE || alarm.type == KEYSPACE_ALARM_CORRUPT);
+    TRY(keyspace_alarms_read(context, 0, &all));
+    size_t at = keyspace_alarm_find(&all, alarm);
     *out_was_raised = at < all.count;
     if (*out_was_raised == is_raised)
         return OK;
-    if (is_raised && all.count == COORD_ALARMS_MAX)
+    if (is_raised && all.count == KEYSPACE_ALARMS_MAX)
         return FAIL(context->diag, INVALID, "there are %d alarms already; disarm some",
-                    COORD_ALARMS_MAX);
+                    KEYSPACE_ALARMS_MAX);
     if (is_raised)
         all.items[all.count++] = alarm;
     else
@@ -80,9 +81,9 @@ status coord_alarm_set(struct coord_context *context, struct coord_alarm alarm, 
     return save(context, &all);
 }
 
-static bool needs_space(const struct coord_request *request);
+static bool needs_space(const struct keyspace_request *request);
 
-static bool any_needs_space(const struct coord_requests *ops)
+static bool any_needs_space(const struct keyspace_requests *ops)
 {
     for (size_t i = 0; i < ops->count; i++)
         if (needs_space(&ops->items[i]))
@@ -90,20 +91,20 @@ static bool any_needs_space(const struct coord_requests *ops)
     return false;
 }
 
-static bool needs_space(const struct coord_request *request)
+static bool needs_space(const struct keyspace_request *request)
 {
-    if (request->kind == COORD_TXN)
+    if (request->kind == KEYSPACE_TXN)
         return any_needs_space(&request->txn.success) || any_needs_space(&request->txn.failure);
-    return request->kind == COORD_PUT || request->kind == COORD_LEASE_GRANT;
+    return request->kind == KEYSPACE_PUT || request->kind == KEYSPACE_LEASE_GRANT;
 }
 
-status alarm__check(const struct coord_space *space, const struct coord_request *request)
+status alarm__check(const struct keyspace_space *space, const struct keyspace_request *request)
 {
-    if (request->kind == COORD_LEASE_RENEW || request->kind == COORD_LEASE_TIME)
+    if (request->kind == KEYSPACE_LEASE_RENEW || request->kind == KEYSPACE_LEASE_TIME)
         return OK;
-    if ((space->alarms & 1U << COORD_ALARM_CORRUPT) != 0)
-        return coord__refuse(space->context, COORD_ERROR_ALARM_CORRUPT);
-    if ((space->alarms & 1U << COORD_ALARM_NOSPACE) != 0 && needs_space(request))
-        return coord__refuse(space->context, COORD_ERROR_ALARM_NOSPACE);
+    if ((space->alarms & 1U << KEYSPACE_ALARM_CORRUPT) != 0)
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_ALARM_CORRUPT);
+    if ((space->alarms & 1U << KEYSPACE_ALARM_NOSPACE) != 0 && needs_space(request))
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_ALARM_NOSPACE);
     return OK;
 }

@@ -8,24 +8,29 @@
  * CORRUPT also refuses deletions, compactions and revocations. Reads, renewals and the expiry of
  * leases go on under both.
  */
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
-enum { COORD_ALARM_NONE, COORD_ALARM_NOSPACE, COORD_ALARM_CORRUPT }; /* types; also on disk */
-enum { COORD_ALARMS_MAX = 64 };
+enum {
+    KEYSPACE_ALARM_NONE,
+    KEYSPACE_ALARM_NOSPACE,
+    KEYSPACE_ALARM_CORRUPT
+}; /* types; also on disk */
+enum { KEYSPACE_ALARMS_MAX = 64 };
 
-struct coord_alarm {
+struct keyspace_alarm {
     uint64_t member_id;
     int32_t type;
 };
-struct coord_alarms {
-    struct coord_alarm *items;
+struct keyspace_alarms {
+    struct keyspace_alarm *items;
     size_t count;
 };
 
 /* In the order in which they were raised. The array is in the arena, with room for `spare` more. */
-status coord_alarms_read(struct coord_context *context, size_t spare, struct coord_alarms *out);
+status keyspace_alarms_read(struct keyspace_context *context, size_t spare,
+                            struct keyspace_alarms *out);
 /* Raises or disarms an alarm of type NOSPACE or CORRUPT. INVALID: there are too many. */
-status coord_alarm_set(struct coord_context *context, struct coord_alarm alarm, bool is_raised,
-                       bool *out_was_raised);
+status keyspace_alarm_set(struct keyspace_context *context, struct keyspace_alarm alarm,
+                          bool is_raised, bool *out_was_raised);
 /* Its position in the list, or the list's count. */
-size_t coord_alarm_find(const struct coord_alarms *alarms, struct coord_alarm alarm);
+size_t keyspace_alarm_find(const struct keyspace_alarms *alarms, struct keyspace_alarm alarm);

@@ -6,44 +6,46 @@
  * deleted at the same or an outer level. Sets of keys and of deleted intervals are kept sorted and
  * are merged upwards, so the check of a large request costs little more than sorting it.
  */
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 #include <stdlib.h>
 
-static status check_key(struct coord_context *context, struct str key)
+static status check_key(struct keyspace_context *context, struct str key)
 {
-    return key.size == 0 ? coord__refuse(context, COORD_ERROR_EMPTY_KEY) : OK;
+    return key.size == 0 ? keyspace__refuse(context, KEYSPACE_ERROR_EMPTY_KEY) : OK;
 }
 
-static status check_range(struct coord_context *context, const struct coord_range *range)
+static status check_range(struct keyspace_context *context, const struct keyspace_range *range)
 {
     TRY(check_key(context, range->key));
-    bool valid = range->sort_order >= COORD_SORT_NONE && range->sort_order <= COORD_SORT_DESCEND &&
-                 range->sort_target >= COORD_SORT_KEY && range->sort_target <= COORD_SORT_VALUE;
-    return valid ? OK : coord__refuse(context, COORD_ERROR_INVALID_SORT);
+    bool valid =
+        range->sort_order >= KEYSPACE_SORT_NONE && range->sort_order <= KEYSPACE_SORT_DESCEND &&
+        range->sort_target >= KEYSPACE_SORT_KEY && range->sort_target <= KEYSPACE_SORT_VALUE;
+    return valid ? OK : keyspace__refuse(context, KEYSPACE_ERROR_INVALID_SORT);
 }
 
-static status check_put(struct coord_context *context, const struct coord_put *put)
+static status check_put(struct keyspace_context *context, const struct keyspace_put *put)
 {
     TRY(check_key(context, put->key));
     if (put->ignore_value && put->value.size != 0)
-        return coord__refuse(context, COORD_ERROR_VALUE_PROVIDED);
+        return keyspace__refuse(context, KEYSPACE_ERROR_VALUE_PROVIDED);
     if (put->ignore_lease && put->lease != 0)
-        return coord__refuse(context, COORD_ERROR_LEASE_PROVIDED);
+        return keyspace__refuse(context, KEYSPACE_ERROR_LEASE_PROVIDED);
     return OK;
 }
 
-static status check_txn(struct coord_context *context, const struct coord_txn *txn, size_t ops_max);
+static status check_txn(struct keyspace_context *context, const struct keyspace_txn *txn,
+                        size_t ops_max);
 
-static status check_op(struct coord_context *context, const struct coord_request *op,
+static status check_op(struct keyspace_context *context, const struct keyspace_request *op,
                        size_t ops_max)
 {
     switch (op->kind) {
-    case COORD_RANGE: return check_range(context, &op->range);
-    case COORD_PUT: return check_put(context, &op->put);
-    case COORD_DELETE: return check_key(context, op->remove.key);
-    case COORD_TXN: return check_txn(context, &op->txn, ops_max);
-    default: return coord__refuse(context, COORD_ERROR_KEY_NOT_FOUND);
+    case KEYSPACE_RANGE: return check_range(context, &op->range);
+    case KEYSPACE_PUT: return check_put(context, &op->put);
+    case KEYSPACE_DELETE: return check_key(context, op->remove.key);
+    case KEYSPACE_TXN: return check_txn(context, &op->txn, ops_max);
+    default: return keyspace__refuse(context, KEYSPACE_ERROR_KEY_NOT_FOUND);
     }
 }
 
@@ -52,11 +54,12 @@ static size_t larger(size_t a, size_t b)
     return a > b ? a : b;
 }
 
-static status check_txn(struct coord_context *context, const struct coord_txn *txn, size_t ops_max)
+static status check_txn(struct keyspace_context *context, const struct keyspace_txn *txn,
+                        size_t ops_max)
 {
     size_t count = larger(txn->compare.count, larger(txn->success.count, txn->failure.count));
     if (count > ops_max)
-        return coord__refuse(context, COORD_ERROR_TOO_MANY_OPS);
+        return keyspace__refuse(context, KEYSPACE_ERROR_TOO_MANY_OPS);
     for (size_t i = 0; i < txn->compare.count; i++)
         TRY(check_key(context, txn->compare.items[i].key));
     for (size_t i = 0; i < txn->success.count; i++)
@@ -87,21 +90,21 @@ static int span_order(const void *a, const void *b)
     return str_cmp(((const struct span *)a)->from, ((const struct span *)b)->from);
 }
 
-static status spans_alloc(struct coord_context *context, size_t count, struct spans *out)
+static status spans_alloc(struct keyspace_context *context, size_t count, struct spans *out)
 {
     *out = (struct spans){NULL, 0};
     if (count == 0)
         return OK;
     out->items = arena_alloc(context->arena, count * sizeof(struct span));
-    return out->items == NULL ? coord__no_memory(context) : OK;
+    return out->items == NULL ? keyspace__no_memory(context) : OK;
 }
 
 /* The span of one key ends at the next possible key: the same bytes and a zero byte. */
-static status span_of_key(struct coord_context *context, struct str key, struct span *out)
+static status span_of_key(struct keyspace_context *context, struct str key, struct span *out)
 {
     char *end = arena_alloc(context->arena, key.size + 1);
     if (end == NULL)
-        return coord__no_memory(context);
+        return keyspace__no_memory(context);
     memcpy(end, key.data, key.size);
     end[key.size] = 0;
     *out = (struct span){key, {end, key.size + 1}};
@@ -138,7 +141,7 @@ static void append_distinct(struct spans *all, struct span span)
 }
 
 /* `a` becomes the union of `a` and `b`. */
-static status unite(struct coord_context *context, struct spans *a, const struct spans *b,
+static status unite(struct keyspace_context *context, struct spans *a, const struct spans *b,
                     void (*append)(struct spans *, struct span))
 {
     struct spans all;
@@ -155,15 +158,15 @@ static status unite(struct coord_context *context, struct spans *a, const struct
 }
 
 /* An interval that ends before it begins, such as [key, "\0"), counts as empty, as in etcd. */
-static status own_deletions(struct coord_context *context, const struct coord_requests *ops,
+static status own_deletions(struct keyspace_context *context, const struct keyspace_requests *ops,
                             struct spans *out)
 {
     struct spans found;
     size_t count = 0;
     TRY(spans_alloc(context, ops->count, &found));
     for (size_t i = 0; i < ops->count; i++) {
-        const struct coord_delete *remove = &ops->items[i].remove;
-        if (ops->items[i].kind != COORD_DELETE)
+        const struct keyspace_delete *remove = &ops->items[i].remove;
+        if (ops->items[i].kind != KEYSPACE_DELETE)
             continue;
         struct span span = {remove->key, remove->range_end};
         if (remove->range_end.size == 0)
@@ -179,34 +182,34 @@ static status own_deletions(struct coord_context *context, const struct coord_re
     return OK;
 }
 
-static status own_puts(struct coord_context *context, const struct coord_requests *ops,
+static status own_puts(struct keyspace_context *context, const struct keyspace_requests *ops,
                        struct spans *out)
 {
     TRY(spans_alloc(context, ops->count, out));
     for (size_t i = 0; i < ops->count; i++)
-        if (ops->items[i].kind == COORD_PUT)
+        if (ops->items[i].kind == KEYSPACE_PUT)
             TRY(span_of_key(context, ops->items[i].put.key, &out->items[out->count++]));
     if (out->count > 1)
         qsort(out->items, out->count, sizeof(*out->items), span_order);
     for (size_t i = 1; i < out->count; i++)
         if (str_eq(out->items[i - 1].from, out->items[i].from))
-            return coord__refuse(context, COORD_ERROR_DUPLICATE_KEY);
+            return keyspace__refuse(context, KEYSPACE_ERROR_DUPLICATE_KEY);
     return OK;
 }
 
-static status add_puts(struct coord_context *context, const struct effects *before,
+static status add_puts(struct keyspace_context *context, const struct effects *before,
                        const struct spans *puts, struct spans *all)
 {
     if (overlap(puts, &before->puts) || overlap(puts, &before->deletions))
-        return coord__refuse(context, COORD_ERROR_DUPLICATE_KEY);
+        return keyspace__refuse(context, KEYSPACE_ERROR_DUPLICATE_KEY);
     return unite(context, all, puts, append_distinct);
 }
 
-static status find_effects(struct coord_context *context, const struct coord_requests *ops,
+static status find_effects(struct keyspace_context *context, const struct keyspace_requests *ops,
                            struct effects *out);
 
 /* Only one of the two branches will run, so both may put the same key. */
-static status add_txn(struct coord_context *context, const struct coord_txn *txn,
+static status add_txn(struct keyspace_context *context, const struct keyspace_txn *txn,
                       struct effects *all)
 {
     struct effects success;
@@ -220,14 +223,14 @@ static status add_txn(struct coord_context *context, const struct coord_txn *txn
     return unite(context, &all->deletions, &failure.deletions, append_merged);
 }
 
-static status find_effects(struct coord_context *context, const struct coord_requests *ops,
+static status find_effects(struct keyspace_context *context, const struct keyspace_requests *ops,
                            struct effects *out)
 {
     struct effects all = {0};
     struct spans puts;
     TRY(own_deletions(context, ops, &all.deletions));
     for (size_t i = 0; i < ops->count; i++)
-        if (ops->items[i].kind == COORD_TXN)
+        if (ops->items[i].kind == KEYSPACE_TXN)
             TRY(add_txn(context, &ops->items[i].txn, &all));
     TRY(own_puts(context, ops, &puts));
     const struct effects before = all;
@@ -236,20 +239,20 @@ static status find_effects(struct coord_context *context, const struct coord_req
     return OK;
 }
 
-static status check_duplicates(struct coord_context *context, const struct coord_txn *txn)
+static status check_duplicates(struct keyspace_context *context, const struct keyspace_txn *txn)
 {
     struct effects effects;
     TRY(find_effects(context, &txn->success, &effects));
     return find_effects(context, &txn->failure, &effects);
 }
 
-status coord_check(struct coord_context *context, const struct coord_request *request)
+status keyspace_check(struct keyspace_context *context, const struct keyspace_request *request)
 {
-    context->error = COORD_ERROR_NONE;
-    if (request->kind == COORD_LEASE_RENEW && request->renew.count > COORD_RENEWALS_MAX)
-        return coord__refuse(context, COORD_ERROR_REQUEST_TOO_LARGE);
-    if (request->kind >= COORD_COMPACT)
+    context->error = KEYSPACE_ERROR_NONE;
+    if (request->kind == KEYSPACE_LEASE_RENEW && request->renew.count > KEYSPACE_RENEWALS_MAX)
+        return keyspace__refuse(context, KEYSPACE_ERROR_REQUEST_TOO_LARGE);
+    if (request->kind >= KEYSPACE_COMPACT)
         return OK;
-    TRY(check_op(context, request, COORD_TXN_OPS_MAX));
-    return request->kind == COORD_TXN ? check_duplicates(context, &request->txn) : OK;
+    TRY(check_op(context, request, KEYSPACE_TXN_OPS_MAX));
+    return request->kind == KEYSPACE_TXN ? check_duplicates(context, &request->txn) : OK;
 }

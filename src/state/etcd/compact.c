@@ -8,38 +8,38 @@
  * are live at the compacted revision stay readable. The changes of the last revision of a step are
  * left to the next step (C4).
  */
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 enum { STEP_ROWS = 1000 };
 
-status compact__run(struct coord_space *space, const struct coord_compact *request,
-                    struct coord_response *out)
+status compact__run(struct keyspace_space *space, const struct keyspace_compact *request,
+                    struct keyspace_response *out)
 {
     if (request->revision <= space->compacted)
-        return coord__refuse(space->context, COORD_ERROR_COMPACTED);
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_COMPACTED);
     if (request->revision > space->revision)
-        return coord__refuse(space->context, COORD_ERROR_FUTURE_REVISION);
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_FUTURE_REVISION);
     space->compacted = request->revision;
-    out->compact = (struct coord_compact_response){.header = {.revision = space->revision}};
+    out->compact = (struct keyspace_compact_response){.header = {.revision = space->revision}};
     out->is_unfinished = request->physical && space->cleaned < space->compacted;
     return OK;
 }
 
-status compact__finish(struct coord_context *context, const struct coord_compact *request,
+status compact__finish(struct keyspace_context *context, const struct keyspace_compact *request,
                        bool *out_more)
 {
-    return coord_clean(context, request->revision, STEP_ROWS, out_more);
+    return keyspace_clean(context, request->revision, STEP_ROWS, out_more);
 }
 
 struct step {
-    struct coord_space *space;
+    struct keyspace_space *space;
     uint32_t rows_left;
     int64_t last; /* revision */
 };
 
 /* A step cleans whole revisions, so that the number `cleaned` is enough to continue from. Its last
  * revision may exceed the limit. */
-static status find_last(struct step *step, const struct coord_change *change, bool *out_stop)
+static status find_last(struct step *step, const struct keyspace_change *change, bool *out_stop)
 {
     if (step->rows_left > 0)
         step->rows_left--;
@@ -50,9 +50,9 @@ static status find_last(struct step *step, const struct coord_change *change, bo
 }
 
 /* One request can put a key and delete it. Then both rows belong to the same revision. */
-static status clean_change(struct step *step, const struct coord_change *change, bool *out_stop)
+static status clean_change(struct step *step, const struct keyspace_change *change, bool *out_stop)
 {
-    struct coord_context *context = step->space->context;
+    struct keyspace_context *context = step->space->context;
     int64_t revision = change->kv.mod_revision;
     int64_t before = change->before_revision;
     bool is_next = before == revision ? revision < step->last : revision > step->space->cleaned;
@@ -63,18 +63,18 @@ static status clean_change(struct step *step, const struct coord_change *change,
         TRY(kv_delete(context->batch, key_str(&value), context->diag));
         TRY(kv_delete(context->batch, key_str(&past), context->diag));
     }
-    if (change->kind != COORD_CHANGE_DELETE || (revision == step->last && COORD_BUG != 301))
+    if (change->kind != KEYSPACE_CHANGE_DELETE || (revision == step->last && KEYSPACE_BUG != 301))
         return OK;
     struct key own = key_etcd_change((uint64_t)revision, change->kv.sub);
     return kv_delete(context->batch, key_str(&own), context->diag);
 }
 
 static status each_change(struct step *step,
-                          status (*visit)(struct step *, const struct coord_change *, bool *))
+                          status (*visit)(struct step *, const struct keyspace_change *, bool *))
 {
-    struct coord_context *context = step->space->context;
+    struct keyspace_context *context = step->space->context;
     struct kv_cursor *cursor = NULL;
-    struct coord_change change;
+    struct keyspace_change change;
     bool found = true;
     bool stop = false;
     TRY(rows__changes_open(context, step->space->cleaned, step->last, &cursor));
@@ -97,9 +97,10 @@ static status clean_step(struct step *step)
     return space__save(step->space);
 }
 
-status coord_clean(struct coord_context *context, int64_t up_to, uint32_t rows_max, bool *out_more)
+status keyspace_clean(struct keyspace_context *context, int64_t up_to, uint32_t rows_max,
+                      bool *out_more)
 {
-    struct coord_space space;
+    struct keyspace_space space;
     ASSERT(context->batch != NULL && rows_max > 0);
     context->view = kv_batch_reader(context->batch);
     TRY(space__open(context, &space));

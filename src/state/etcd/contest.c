@@ -4,7 +4,7 @@
  */
 #include "state/etcd/contest.h"
 
-#include "state/etcd/coord_bugs.h"
+#include "state/etcd/keyspace_bugs.h"
 
 #include <inttypes.h>
 
@@ -31,29 +31,30 @@ bool contender_init(struct contender *contender, struct str name, int64_t lease,
 /* If the key was created at this revision; 0: if there is none. */
 static void begin(const struct contender *contender, int64_t revision, struct contest_txn *out)
 {
-    *out = (struct contest_txn){.compare = {.result = COORD_COMPARE_EQUAL,
-                                            .target = COORD_COMPARE_CREATE,
+    *out = (struct contest_txn){.compare = {.result = KEYSPACE_COMPARE_EQUAL,
+                                            .target = KEYSPACE_COMPARE_CREATE,
                                             .key = contender->key,
-                                            .given = 1 + COORD_COMPARE_CREATE,
+                                            .given = 1 + KEYSPACE_COMPARE_CREATE,
                                             .number = revision}};
-    out->txn = (struct coord_txn){{&out->compare, 1}, {out->success, 0}, {out->failure, 0}};
+    out->txn = (struct keyspace_txn){{&out->compare, 1}, {out->success, 0}, {out->failure, 0}};
 }
 
 /* The newest key, up to a create revision; 0: of all. */
-static struct coord_request newest(const struct contender *contender, int64_t up_to)
+static struct keyspace_request newest(const struct contender *contender, int64_t up_to)
 {
-    return (struct coord_request){COORD_RANGE, .range = {.key = contender->prefix,
-                                                         .range_end = contender->prefix_end,
-                                                         .limit = 1,
-                                                         .sort_order = COORD_SORT_DESCEND,
-                                                         .sort_target = COORD_SORT_CREATE,
-                                                         .keys_only = true,
-                                                         .max_create_revision = up_to}};
+    return (struct keyspace_request){KEYSPACE_RANGE, .range = {.key = contender->prefix,
+                                                               .range_end = contender->prefix_end,
+                                                               .limit = 1,
+                                                               .sort_order = KEYSPACE_SORT_DESCEND,
+                                                               .sort_target = KEYSPACE_SORT_CREATE,
+                                                               .keys_only = true,
+                                                               .max_create_revision = up_to}};
 }
 
-static struct coord_request put_of(const struct contender *contender, struct str value)
+static struct keyspace_request put_of(const struct contender *contender, struct str value)
 {
-    return (struct coord_request){COORD_PUT, .put = {contender->key, value, contender->lease}};
+    return (struct keyspace_request){KEYSPACE_PUT,
+                                     .put = {contender->key, value, contender->lease}};
 }
 
 /* A new key is the newest one, so the newest one before the put is the one to wait for. */
@@ -62,7 +63,7 @@ void contest_enter(const struct contender *contender, struct str value, struct c
     begin(contender, 0, out);
     out->success[0] = newest(contender, 0);
     out->success[1] = put_of(contender, value);
-    out->failure[0] = (struct coord_request){COORD_RANGE, .range = {.key = contender->key}};
+    out->failure[0] = (struct keyspace_request){KEYSPACE_RANGE, .range = {.key = contender->key}};
     out->txn.success.count = 2;
     out->txn.failure.count = 1;
 }
@@ -71,17 +72,17 @@ void contest_look(const struct contender *contender, struct contest_txn *out)
 {
     begin(contender, contender->revision, out);
     out->success[0] = newest(contender, contender->revision - 1);
-    out->txn.compare.count = COORD_BUG == 308 ? 0 : 1;
+    out->txn.compare.count = KEYSPACE_BUG == 308 ? 0 : 1;
     out->txn.success.count = 1;
 }
 
 struct contest_place contest_place_of(struct contender *contender,
-                                      const struct coord_txn_response *answer)
+                                      const struct keyspace_txn_response *answer)
 {
-    const struct coord_responses *parts = &answer->responses;
-    if (parts->count == 0 || parts->items[0].kind != COORD_RANGE)
+    const struct keyspace_responses *parts = &answer->responses;
+    if (parts->count == 0 || parts->items[0].kind != KEYSPACE_RANGE)
         return (struct contest_place){.state = CONTEST_LOST};
-    const struct coord_kvs *found = &parts->items[0].range.kvs;
+    const struct keyspace_kvs *found = &parts->items[0].range.kvs;
     if (!answer->succeeded && found->count > 0) {
         contender->revision = found->items[0].create_revision;
         return (struct contest_place){.state = CONTEST_RETURNED, .value = found->items[0].value};
@@ -99,15 +100,15 @@ void contest_change(const struct contender *contender, const struct str *value,
     begin(contender, contender->revision, out);
     out->success[0] = value != NULL
                           ? put_of(contender, *value)
-                          : (struct coord_request){COORD_DELETE, .remove = {contender->key}};
+                          : (struct keyspace_request){KEYSPACE_DELETE, .remove = {contender->key}};
     out->txn.success.count = 1;
 }
 
-struct coord_range contest_holder(const struct contender *contender)
+struct keyspace_range contest_holder(const struct contender *contender)
 {
-    return (struct coord_range){.key = contender->prefix,
-                                .range_end = contender->prefix_end,
-                                .limit = 1,
-                                .sort_order = COORD_SORT_ASCEND,
-                                .sort_target = COORD_SORT_CREATE};
+    return (struct keyspace_range){.key = contender->prefix,
+                                   .range_end = contender->prefix_end,
+                                   .limit = 1,
+                                   .sort_order = KEYSPACE_SORT_ASCEND,
+                                   .sort_target = KEYSPACE_SORT_CREATE};
 }

@@ -8,7 +8,7 @@
  * revision holds, and that revision is its fence. Each other one waits for the deletion of the key
  * before its own.
  */
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
 struct contender {
     struct str key;
@@ -23,10 +23,10 @@ bool contender_init(struct contender *contender, struct str name, int64_t lease,
 
 /* A transaction and its parts. It borrows the texts of the contender, and must not be moved. */
 struct contest_txn {
-    struct coord_txn txn;
-    struct coord_compare compare;
-    struct coord_request success[2];
-    struct coord_request failure[1];
+    struct keyspace_txn txn;
+    struct keyspace_compare compare;
+    struct keyspace_request success[2];
+    struct keyspace_request failure[1];
 };
 
 /* Makes the contender's key, unless it has one. This may be repeated. */
@@ -45,10 +45,10 @@ struct contest_place {
     struct str value;  /* RETURNED: of that key */
 };
 struct contest_place contest_place_of(struct contender *contender,
-                                      const struct coord_txn_response *answer);
+                                      const struct keyspace_txn_response *answer);
 
 /* Puts a value, or deletes the key (`value` is NULL), if the key is still the contender's. */
 void contest_change(const struct contender *contender, const struct str *value,
                     struct contest_txn *out);
 /* Reads the key that holds. */
-struct coord_range contest_holder(const struct contender *contender);
+struct keyspace_range contest_holder(const struct contender *contender);

@@ -7,7 +7,7 @@
  */
 #include "state/etcd/fence.h"
 
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 #include "state/etcd/restore.h"
 
 #include <inttypes.h>
@@ -24,14 +24,14 @@ static bool is_printable(struct str text)
     return true;
 }
 
-static bool read_fence(struct str text, struct coord_fence *out)
+static bool read_fence(struct str text, struct keyspace_fence *out)
 {
     ptrdiff_t mark = i64_max(str_rfind(text, ':'), str_rfind(text, '@'));
     uint64_t revision = 0;
     if (mark < 0 || !str_to_u64(str_from_pos(text, (size_t)mark + 1), &revision) || revision == 0 ||
         revision > INT64_MAX)
         return false;
-    *out = (struct coord_fence){str_slice(text, 0, (size_t)mark), STR(""), (int64_t)revision};
+    *out = (struct keyspace_fence){str_slice(text, 0, (size_t)mark), STR(""), (int64_t)revision};
     if (text.data[mark] == '@') {
         ptrdiff_t slash = str_rfind(out->lock, '/');
         if (slash < 0 || mark - slash - 1 > LEASE_DIGITS_MAX)
@@ -39,33 +39,33 @@ static bool read_fence(struct str text, struct coord_fence *out)
         out->key = out->lock;
         out->lock.size = (size_t)slash;
     }
-    return out->lock.size > 0 && out->lock.size <= COORD_LOCK_NAME_MAX;
+    return out->lock.size > 0 && out->lock.size <= KEYSPACE_LOCK_NAME_MAX;
 }
 
-status coord_fence_parse(struct str text, struct diag *diag, struct coord_fence *out)
+status keyspace_fence_parse(struct str text, struct diag *diag, struct keyspace_fence *out)
 {
-    struct coord_fence fence;
+    struct keyspace_fence fence;
     if (!is_printable(text))
         return FAIL(diag, INVALID, "Tarn-Fence may have only ASCII characters, and no spaces");
     if (!read_fence(text, &fence))
         return FAIL(diag, INVALID,
                     "Tarn-Fence must be NAME:REVISION or NAME/LEASE@REVISION, with a name of at "
                     "most %d bytes, not \"%.*s\"",
-                    COORD_LOCK_NAME_MAX, STR_ARG(str_cut(text, SHOWN_MAX)));
+                    KEYSPACE_LOCK_NAME_MAX, STR_ARG(str_cut(text, SHOWN_MAX)));
     *out = fence;
     return OK;
 }
 
 /* --- the holder --- */
 
-status coord_fence_keys(struct coord_context *context, const struct coord_fence *fence,
-                        struct coord_range *out)
+status keyspace_fence_keys(struct keyspace_context *context, const struct keyspace_fence *fence,
+                           struct keyspace_range *out)
 {
     struct str from = arena_printf(context->arena, "%.*s/", STR_ARG(fence->lock));
     struct str to = arena_printf(context->arena, "%.*s%c", STR_ARG(fence->lock), '/' + 1);
     if (from.data == NULL || to.data == NULL)
-        return coord__no_memory(context);
-    *out = (struct coord_range){.key = from, .range_end = to};
+        return keyspace__no_memory(context);
+    *out = (struct keyspace_range){.key = from, .range_end = to};
     return OK;
 }
 
@@ -74,16 +74,16 @@ struct contenders {
     int64_t lowest; /* create revision; 0: there is none */
 };
 
-static status read_contenders(struct coord_context *context, const struct key *from,
+static status read_contenders(struct keyspace_context *context, const struct key *from,
                               const struct key *to, struct contenders *all)
 {
     struct kv_cursor *cursor = NULL;
     status result = OK;
     TRY(kv_scan(context->view, context->arena, key_str(from), key_str(to), context->diag, &cursor));
-    for (; is_ok(result) && all->count <= COORD_FENCE_CONTENDERS_MAX; all->count++) {
+    for (; is_ok(result) && all->count <= KEYSPACE_FENCE_CONTENDERS_MAX; all->count++) {
         struct str key;
         struct str row;
-        struct coord_kv kv = {.create_revision = 0};
+        struct keyspace_kv kv = {.create_revision = 0};
         bool found = false;
         result = kv_next(cursor, context->diag, &key, &row, &found);
         if (!is_ok(result) || !found)
@@ -97,32 +97,32 @@ static status read_contenders(struct coord_context *context, const struct key *f
 }
 
 /* F1. The create revision of the holder; 0: there is none. */
-static status find_holder(struct coord_context *context, const struct coord_fence *fence,
+static status find_holder(struct keyspace_context *context, const struct keyspace_fence *fence,
                           int64_t *out)
 {
-    _Static_assert((int)COORD_LOCK_NAME_MAX < (int)KEY_ETCD_STEM, "F1");
-    struct coord_range keys = {.limit = 0};
+    _Static_assert((int)KEYSPACE_LOCK_NAME_MAX < (int)KEY_ETCD_STEM, "F1");
+    struct keyspace_range keys = {.limit = 0};
     struct contenders all = {.count = 0};
-    TRY(coord_fence_keys(context, fence, &keys));
+    TRY(keyspace_fence_keys(context, fence, &keys));
     struct key from = key_etcd_live_from(keys.key);
     struct key to = key_etcd_live_from(keys.range_end);
     TRY(read_contenders(context, &from, &to, &all));
     from = key_etcd_long_from(KEY_ETCD_LONG_LIVE, keys.key);
     to = key_etcd_long_from(KEY_ETCD_LONG_LIVE, keys.range_end);
     TRY(read_contenders(context, &from, &to, &all));
-    if (all.count > COORD_FENCE_CONTENDERS_MAX)
+    if (all.count > KEYSPACE_FENCE_CONTENDERS_MAX)
         return FAIL(context->diag, INVALID,
                     "cannot check the fence: more than %d keys begin with \"%.*s/\"; give the lock "
                     "a name that no other keys use",
-                    COORD_FENCE_CONTENDERS_MAX, STR_ARG(fence->lock));
+                    KEYSPACE_FENCE_CONTENDERS_MAX, STR_ARG(fence->lock));
     *out = all.lowest;
     return OK;
 }
 
-static status check_key(struct coord_context *context, const struct coord_fence *fence,
+static status check_key(struct keyspace_context *context, const struct keyspace_fence *fence,
                         int64_t holder)
 {
-    struct coord_kv kv = {.create_revision = 0};
+    struct keyspace_kv kv = {.create_revision = 0};
     struct str row;
     bool found = false;
     TRY(rows__live_get(context, fence->key, &kv, &row, &found));
@@ -137,11 +137,12 @@ static status check_key(struct coord_context *context, const struct coord_fence 
                 STR_ARG(fence->lock), why);
 }
 
-status coord_fence_check(struct coord_context *context, const struct coord_fence *fence)
+status keyspace_fence_check(struct keyspace_context *context, const struct keyspace_fence *fence)
 {
     int64_t holder = 0;
-    ASSERT(fence->lock.size > 0 && fence->lock.size <= COORD_LOCK_NAME_MAX && fence->revision > 0);
-    TRY(coord_check_complete(context));
+    ASSERT(fence->lock.size > 0 && fence->lock.size <= KEYSPACE_LOCK_NAME_MAX &&
+           fence->revision > 0);
+    TRY(keyspace_check_complete(context));
     TRY(find_holder(context, fence, &holder));
     if (fence->key.size > 0)
         return check_key(context, fence, holder);

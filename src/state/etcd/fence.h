@@ -11,23 +11,23 @@
  *                  that know only some revision at which they held the lock, as `etcdctl lock`
  *                  tells it. A key that is deleted and made again has a later create revision.
  */
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
 enum {
-    COORD_LOCK_NAME_MAX = 256,
-    COORD_FENCE_CONTENDERS_MAX = 10000 /* all are read, while other writes wait */
+    KEYSPACE_LOCK_NAME_MAX = 256,
+    KEYSPACE_FENCE_CONTENDERS_MAX = 10000 /* all are read, while other writes wait */
 };
 
-struct coord_fence {
+struct keyspace_fence {
     struct str lock; /* its name; empty: no fence */
     struct str key;  /* empty: `revision` is the create revision */
     int64_t revision;
 };
 
 /* The text is borrowed. INVALID. */
-status coord_fence_parse(struct str text, struct diag *diag, struct coord_fence *out);
+status keyspace_fence_parse(struct str text, struct diag *diag, struct keyspace_fence *out);
 /* The keys of the lock's contenders, in the arena. NOMEM. */
-status coord_fence_keys(struct coord_context *context, const struct coord_fence *fence,
-                        struct coord_range *out);
+status keyspace_fence_keys(struct keyspace_context *context, const struct keyspace_fence *fence,
+                           struct keyspace_range *out);
 /* Only reads. LOCK_NOT_HELD; INVALID: the lock has too many contenders. */
-status coord_fence_check(struct coord_context *context, const struct coord_fence *fence);
+status keyspace_fence_check(struct keyspace_context *context, const struct keyspace_fence *fence);

@@ -4,26 +4,26 @@
  */
 #include "state/etcd/history.h"
 
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 struct walk {
-    struct coord_context *context;
+    struct keyspace_context *context;
     int64_t compacted;
     int64_t revision;
-    struct coord_visitor *visitor; /* NULL: it only looks whether `revision` sees a key */
+    struct keyspace_visitor *visitor; /* NULL: it only looks whether `revision` sees a key */
     bool sees_a_key;
 };
 
 /* Whether the version that a change has made is still there at a later revision (C2). */
-static status lasts_until(struct coord_context *context, const struct coord_change *change,
+static status lasts_until(struct keyspace_context *context, const struct keyspace_change *change,
                           int64_t revision, bool *out)
 {
-    struct coord_kv version;
+    struct keyspace_kv version;
     struct str row;
     int64_t replaced = 0;
     bool found = false;
     *out = false;
-    if (change->kind != COORD_CHANGE_PUT)
+    if (change->kind != KEYSPACE_CHANGE_PUT)
         return OK;
     TRY(rows__live_get(context, change->kv.key, &version, &row, &found));
     *out = found && version.mod_revision == change->kv.mod_revision;
@@ -37,7 +37,7 @@ static status lasts_until(struct coord_context *context, const struct coord_chan
     return OK;
 }
 
-static status take(struct walk *walk, const struct coord_change *change)
+static status take(struct walk *walk, const struct keyspace_change *change)
 {
     bool counts = true;
     if (walk->visitor == NULL)
@@ -46,14 +46,14 @@ static status take(struct walk *walk, const struct coord_change *change)
         TRY(lasts_until(walk->context, change, walk->sees_a_key ? walk->revision : walk->compacted,
                         &counts));
     return counts ? walk->visitor->visit(walk->visitor, &change->kv,
-                                         change->kind == COORD_CHANGE_DELETE)
+                                         change->kind == KEYSPACE_CHANGE_DELETE)
                   : OK;
 }
 
 static status each_change(struct walk *walk)
 {
     struct kv_cursor *cursor = NULL;
-    struct coord_change change;
+    struct keyspace_change change;
     bool found = true;
     status result = OK;
     TRY(rows__changes_open(walk->context, 0, walk->revision, &cursor));
@@ -66,10 +66,10 @@ static status each_change(struct walk *walk)
     return result;
 }
 
-status coord_history_visit(struct coord_context *context, int64_t revision,
-                           struct coord_visitor *visitor)
+status keyspace_history_visit(struct keyspace_context *context, int64_t revision,
+                              struct keyspace_visitor *visitor)
 {
-    struct coord_space space;
+    struct keyspace_space space;
     ASSERT(revision > 0);
     TRY(space__open(context, &space));
     TRY(range__check_revision(&space, revision));
@@ -80,9 +80,9 @@ status coord_history_visit(struct coord_context *context, int64_t revision,
     return each_change(&walk);
 }
 
-status coord_count_keys(struct coord_context *context, int64_t *out)
+status keyspace_count_keys(struct keyspace_context *context, int64_t *out)
 {
     const struct range_ask all = {.key = STR("\0"), .range_end = STR("\0")};
-    struct coord_kvs none;
+    struct keyspace_kvs none;
     return range__collect(context, &all, &none, out);
 }

@@ -3,11 +3,11 @@
 /*
  * history.h - walks over the whole key space. They take long: not for a loop or the core thread.
  */
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
-struct coord_visitor {
+struct keyspace_visitor {
     /* Of a deletion `kv` has only key, mod_revision and sub. It is borrowed. */
-    status (*visit)(struct coord_visitor *self, const struct coord_kv *kv, bool is_deletion);
+    status (*visit)(struct keyspace_visitor *self, const struct keyspace_kv *kv, bool is_deletion);
 };
 
 /*
@@ -16,6 +16,6 @@ struct coord_visitor {
  * those that the compacted revision sees. How far the rows are cleaned makes no difference.
  * Refusals: COMPACTED, FUTURE_REVISION.
  */
-status coord_history_visit(struct coord_context *context, int64_t revision,
-                           struct coord_visitor *visitor);
-status coord_count_keys(struct coord_context *context, int64_t *out);
+status keyspace_history_visit(struct keyspace_context *context, int64_t revision,
+                              struct keyspace_visitor *visitor);
+status keyspace_count_keys(struct keyspace_context *context, int64_t *out);

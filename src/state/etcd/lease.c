@@ -13,7 +13,7 @@
  */
 #include "state/etcd/lease.h"
 
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 #include "state/etcd/renewals.h"
 
 #include <stdlib.h>
@@ -26,14 +26,14 @@ static const int64_t ttl_max = INT64_C(9000000000);
 
 /* --- the clock --- */
 
-struct coord_time coord_timer_read(struct coord_timer *timer, uint64_t now_ns, bool leads)
+struct keyspace_time keyspace_timer_read(struct keyspace_timer *timer, uint64_t now_ns, bool leads)
 {
     const uint64_t ms = 1000000;
     uint64_t step_ns = now_ns - u64_min(timer->read_ns, now_ns);
     timer->read_ns += step_ns;
-    if (leads && step_ns <= COORD_TIMER_STEP_MAX_MS * ms)
+    if (leads && step_ns <= KEYSPACE_TIMER_STEP_MAX_MS * ms)
         timer->led_ns += step_ns;
-    return (struct coord_time){.epoch = timer->epoch, .ms = timer->led_ns / ms};
+    return (struct keyspace_time){.epoch = timer->epoch, .ms = timer->led_ns / ms};
 }
 
 struct clock {
@@ -42,7 +42,7 @@ struct clock {
     bool is_claimed; /* the row is of this epoch */
 };
 
-static status clock_read(struct coord_context *context, struct clock *out)
+static status clock_read(struct keyspace_context *context, struct clock *out)
 {
     struct key key = key_etcd_clock();
     struct str row;
@@ -53,21 +53,21 @@ static status clock_read(struct coord_context *context, struct clock *out)
         return OK;
     struct cursor at = cursor_of(row);
     out->now_ms = cursor_varint(&at);
-    out->is_claimed = cursor_varint(&at) == context->time.epoch || COORD_BUG == 306;
+    out->is_claimed = cursor_varint(&at) == context->time.epoch || KEYSPACE_BUG == 306;
     uint64_t saved_at_ms = cursor_varint(&at);
     if (out->is_claimed && context->time.ms > saved_at_ms)
         out->unsaved_ms = context->time.ms - saved_at_ms;
     out->now_ms += out->unsaved_ms;
     uint64_t serial = cursor_left(&at) > 0 ? cursor_varint(&at) : 0;
-    struct coord_renewals *renewals = context->time.renewals;
+    struct keyspace_renewals *renewals = context->time.renewals;
     if (renewals != NULL && serial != renewals->serial)
         out->is_claimed = false; /* R3 */
-    if (renewals != NULL && !out->is_claimed && COORD_BUG != 309)
-        coord_renewals_clear(renewals, out->now_ms);
+    if (renewals != NULL && !out->is_claimed && KEYSPACE_BUG != 309)
+        keyspace_renewals_clear(renewals, out->now_ms);
     return at.failed ? rows__corrupt(context, "the clock of leases") : OK;
 }
 
-static status clock_save(struct coord_context *context, const struct clock *clock)
+static status clock_save(struct keyspace_context *context, const struct clock *clock)
 {
     struct key key = key_etcd_clock();
     struct row_head head = {.size = 0};
@@ -89,7 +89,7 @@ struct lease {
     bool is_open; /* L3: it may have been renewed beyond expiry_ms */
 };
 
-static status lease_get(struct coord_context *context, int64_t id, struct lease *out)
+static status lease_get(struct keyspace_context *context, int64_t id, struct lease *out)
 {
     struct key key = key_etcd_lease((uint64_t)id);
     struct str row;
@@ -104,13 +104,13 @@ static status lease_get(struct coord_context *context, int64_t id, struct lease 
     return at.failed ? rows__corrupt(context, "a lease") : OK;
 }
 
-static status lease_unfile(struct coord_context *context, const struct lease *lease)
+static status lease_unfile(struct keyspace_context *context, const struct lease *lease)
 {
     struct key due = key_etcd_due(lease->expiry_ms, (uint64_t)lease->id);
     return lease->exists ? kv_delete(context->batch, key_str(&due), context->diag) : OK;
 }
 
-static status lease_put(struct coord_context *context, const struct lease *before,
+static status lease_put(struct keyspace_context *context, const struct lease *before,
                         const struct lease *after)
 {
     struct key key = key_etcd_lease((uint64_t)before->id);
@@ -133,14 +133,14 @@ static status lease_put(struct coord_context *context, const struct lease *befor
 static struct lease renewed_at(uint64_t renewed_ms, int64_t ttl)
 {
     return (struct lease){.ttl = ttl,
-                          .expiry_ms = renewed_ms + (uint64_t)ttl * 1000 + COORD_LEASE_SLACK_MS};
+                          .expiry_ms = renewed_ms + (uint64_t)ttl * 1000 + KEYSPACE_LEASE_SLACK_MS};
 }
 
 /* The lease with the renewals that are not in its row (L3). */
-static struct lease with_renewals(const struct coord_context *context, const struct clock *clock,
+static struct lease with_renewals(const struct keyspace_context *context, const struct clock *clock,
                                   const struct lease *lease)
 {
-    const struct coord_renewals *renewals = context->time.renewals;
+    const struct keyspace_renewals *renewals = context->time.renewals;
     uint64_t renewed_ms = clock->now_ms;
     if (!lease->is_open)
         return *lease;
@@ -151,14 +151,14 @@ static struct lease with_renewals(const struct coord_context *context, const str
     return whole;
 }
 
-status lease__check(struct coord_context *context, int64_t id)
+status lease__check(struct keyspace_context *context, int64_t id)
 {
     struct lease lease;
     TRY(lease_get(context, id, &lease));
-    return lease.ttl > 0 ? OK : coord__refuse(context, COORD_ERROR_LEASE_NOT_FOUND);
+    return lease.ttl > 0 ? OK : keyspace__refuse(context, KEYSPACE_ERROR_LEASE_NOT_FOUND);
 }
 
-status lease__attach(struct coord_context *context, struct str name, int64_t from, int64_t to)
+status lease__attach(struct keyspace_context *context, struct str name, int64_t from, int64_t to)
 {
     if (from != 0 && from != to) {
         struct key key = key_etcd_attached((uint64_t)from, name);
@@ -172,7 +172,7 @@ status lease__attach(struct coord_context *context, struct str name, int64_t fro
 }
 
 /* Takes the keys while *bytes_left is above 0, and counts it down. */
-static status read_keys(struct coord_context *context, struct kv_cursor *cursor,
+static status read_keys(struct keyspace_context *context, struct kv_cursor *cursor,
                         int64_t *bytes_left, struct buf *names, bool *out_more)
 {
     for (;;) {
@@ -185,7 +185,7 @@ static status read_keys(struct coord_context *context, struct kv_cursor *cursor,
             arena_copy(context->arena, row.size > 0 ? row : str_from_pos(key, KEY_ETCD_HEAD + 8));
         buf_append(names, &name, sizeof(name));
         if (name.data == NULL || names->failed != STATUS_OK)
-            return coord__no_memory(context);
+            return keyspace__no_memory(context);
         *bytes_left -= DELETION_BYTES + 4 * (int64_t)name.size;
     }
 }
@@ -195,8 +195,8 @@ static int by_name(const void *a, const void *b)
     return str_cmp(*(const struct str *)a, *(const struct str *)b);
 }
 
-static status keys_within(struct coord_context *context, int64_t id, int64_t *bytes_left,
-                          struct coord_names *out, bool *out_more)
+static status keys_within(struct keyspace_context *context, int64_t id, int64_t *bytes_left,
+                          struct keyspace_names *out, bool *out_more)
 {
     struct key prefix = key_etcd_attached((uint64_t)id, STR(""));
     struct kv_cursor *cursor = NULL;
@@ -205,13 +205,13 @@ static status keys_within(struct coord_context *context, int64_t id, int64_t *by
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     status result = read_keys(context, cursor, bytes_left, &names, out_more);
     kv_close(cursor);
-    *out = (struct coord_names){(void *)names.data, names.size / sizeof(struct str)};
+    *out = (struct keyspace_names){(void *)names.data, names.size / sizeof(struct str)};
     if (out->count > 1) /* the rows of long keys are not in order */
         qsort(out->items, out->count, sizeof(*out->items), by_name);
     return result;
 }
 
-status coord_lease_keys(struct coord_context *context, int64_t id, struct coord_names *out)
+status keyspace_lease_keys(struct keyspace_context *context, int64_t id, struct keyspace_names *out)
 {
     int64_t bytes_left = INT64_MAX;
     bool more = false;
@@ -220,8 +220,8 @@ status coord_lease_keys(struct coord_context *context, int64_t id, struct coord_
 
 /* The first leases that expire from `from_ms` to `until_ms`, soonest first. Those that are being
  * revoked expire at 0. */
-static status list_due(struct coord_context *context, uint64_t from_ms, uint64_t until_ms,
-                       size_t count_max, struct coord_leases *out)
+static status list_due(struct keyspace_context *context, uint64_t from_ms, uint64_t until_ms,
+                       size_t count_max, struct keyspace_leases *out)
 {
     struct key from = key_etcd_due(from_ms, 0);
     struct key to = key_etcd_due(until_ms + 1, 0);
@@ -238,30 +238,31 @@ static status list_due(struct coord_context *context, uint64_t from_ms, uint64_t
         result = kv_next(cursor, context->diag, &key, &row, &found);
         if (!is_ok(result) || !found)
             break;
-        const struct coord_lease lease = {.id = (int64_t)key_read_u64(key, KEY_ETCD_HEAD + 8)};
+        const struct keyspace_lease lease = {.id = (int64_t)key_read_u64(key, KEY_ETCD_HEAD + 8)};
         buf_append(&leases, &lease, sizeof(lease));
     }
     kv_close(cursor);
-    *out = (struct coord_leases){(void *)leases.data, leases.size / sizeof(struct coord_lease)};
-    return is_ok(result) && leases.failed != STATUS_OK ? coord__no_memory(context) : result;
+    *out =
+        (struct keyspace_leases){(void *)leases.data, leases.size / sizeof(struct keyspace_lease)};
+    return is_ok(result) && leases.failed != STATUS_OK ? keyspace__no_memory(context) : result;
 }
 
 /* --- requests --- */
 
-static status grant(struct coord_context *context, const struct coord_lease *request,
-                    struct coord_lease_response *out)
+static status grant(struct keyspace_context *context, const struct keyspace_lease *request,
+                    struct keyspace_lease_response *out)
 {
     struct lease lease = {.exists = true};
     struct clock clock;
-    int64_t ttl = request->ttl < COORD_TTL_MIN ? COORD_TTL_MIN : request->ttl;
+    int64_t ttl = request->ttl < KEYSPACE_TTL_MIN ? KEYSPACE_TTL_MIN : request->ttl;
     if (ttl > ttl_max)
-        return coord__refuse(context, COORD_ERROR_LEASE_TTL_TOO_LARGE);
+        return keyspace__refuse(context, KEYSPACE_ERROR_LEASE_TTL_TOO_LARGE);
     if (request->id != 0)
         TRY(lease_get(context, request->id, &lease));
     while (request->id == 0 && (lease.exists || lease.id == 0))
         TRY(lease_get(context, (int64_t)(prng_u64(context->prng) >> 1), &lease));
     if (lease.exists)
-        return coord__refuse(context, COORD_ERROR_LEASE_EXISTS);
+        return keyspace__refuse(context, KEYSPACE_ERROR_LEASE_EXISTS);
     TRY(clock_read(context, &clock));
     const struct lease granted = renewed_at(clock.now_ms, ttl);
     TRY(lease_put(context, &lease, &granted));
@@ -271,10 +272,10 @@ static status grant(struct coord_context *context, const struct coord_lease *req
 }
 
 /* Fills in the seconds of `asked`. */
-static status renew_one(struct coord_context *context, const struct clock *clock,
-                        struct coord_lease *asked, bool *saves)
+static status renew_one(struct keyspace_context *context, const struct clock *clock,
+                        struct keyspace_lease *asked, bool *saves)
 {
-    struct coord_renewals *renewals = context->time.renewals;
+    struct keyspace_renewals *renewals = context->time.renewals;
     struct lease lease;
     bool keeps =
         clock->is_claimed && renewals != NULL && renewals__is_busy(renewals, clock->now_ms);
@@ -282,9 +283,9 @@ static status renew_one(struct coord_context *context, const struct clock *clock
     if (asked->ttl > 0)
         return OK;
     TRY(lease_get(context, asked->id, &lease));
-    asked->ttl = COORD_BUG == 307 && !lease.exists ? COORD_TTL_MIN : lease.ttl;
+    asked->ttl = KEYSPACE_BUG == 307 && !lease.exists ? KEYSPACE_TTL_MIN : lease.ttl;
     struct lease renewed = renewed_at(clock->now_ms, lease.ttl);
-    bool lasts = lease.expiry_ms + COORD_LEASE_SLACK_MS >= renewed.expiry_ms + SPARE_MS;
+    bool lasts = lease.expiry_ms + KEYSPACE_LEASE_SLACK_MS >= renewed.expiry_ms + SPARE_MS;
     if (lease.ttl == 0 || (clock->is_claimed && lasts))
         return OK;
     if (keeps && renewals__keep(renewals, lease.id, clock->now_ms, lease.ttl)) {
@@ -298,44 +299,44 @@ static status renew_one(struct coord_context *context, const struct clock *clock
     return lease_put(context, &lease, &renewed);
 }
 
-static status renew(struct coord_context *context, const struct coord_leases *request,
-                    struct coord_leases *out)
+static status renew(struct keyspace_context *context, const struct keyspace_leases *request,
+                    struct keyspace_leases *out)
 {
     struct clock clock;
     bool saves = false;
-    *out = (struct coord_leases){
-        ARENA_ARRAY(context->arena, struct coord_lease, request->count + 1), request->count};
+    *out = (struct keyspace_leases){
+        ARENA_ARRAY(context->arena, struct keyspace_lease, request->count + 1), request->count};
     if (out->items == NULL)
-        return coord__no_memory(context);
+        return keyspace__no_memory(context);
     TRY(clock_read(context, &clock));
     for (size_t i = 0; i < request->count; i++) {
-        out->items[i] = (struct coord_lease){.id = request->items[i].id};
+        out->items[i] = (struct keyspace_lease){.id = request->items[i].id};
         TRY(renew_one(context, &clock, &out->items[i], &saves));
     }
     return saves ? clock_save(context, &clock) : OK;
 }
 
-static status time_left(struct coord_context *context, const struct coord_lease *request,
-                        struct coord_lease_response *out)
+static status time_left(struct keyspace_context *context, const struct keyspace_lease *request,
+                        struct keyspace_lease_response *out)
 {
     struct lease lease;
     struct clock clock;
     TRY(lease_get(context, request->id, &lease));
     TRY(clock_read(context, &clock));
     uint64_t expiry_ms = with_renewals(context, &clock, &lease).expiry_ms;
-    uint64_t end_ms = clock.now_ms + COORD_LEASE_SLACK_MS + 1;
+    uint64_t end_ms = clock.now_ms + KEYSPACE_LEASE_SLACK_MS + 1;
     out->id = request->id;
     out->granted_ttl = lease.ttl;
     out->ttl = lease.ttl == 0 ? -1 : (int64_t)((u64_max(expiry_ms, end_ms) - end_ms) / 1000);
-    return request->keys && lease.ttl > 0 ? coord_lease_keys(context, lease.id, &out->keys) : OK;
+    return request->keys && lease.ttl > 0 ? keyspace_lease_keys(context, lease.id, &out->keys) : OK;
 }
 
-static status remove_lease(struct coord_space *space, const struct lease *lease,
+static status remove_lease(struct keyspace_space *space, const struct lease *lease,
                            int64_t *bytes_left, bool *out_more)
 {
-    struct coord_context *context = space->context;
+    struct keyspace_context *context = space->context;
     struct key key = key_etcd_lease((uint64_t)lease->id);
-    struct coord_names names;
+    struct keyspace_names names;
     TRY(keys_within(context, lease->id, bytes_left, &names, out_more));
     for (size_t i = 0; i < names.count; i++)
         TRY(write__delete_key(space, names.items[i]));
@@ -347,44 +348,45 @@ static status remove_lease(struct coord_space *space, const struct lease *lease,
     return kv_delete(context->batch, key_str(&key), context->diag);
 }
 
-static status revoke(struct coord_space *space, int64_t id, bool *out_more)
+static status revoke(struct keyspace_space *space, int64_t id, bool *out_more)
 {
     struct lease lease;
     struct clock clock;
     int64_t bytes_left = ENTRY_BYTES_MAX;
     TRY(lease_get(space->context, id, &lease));
     if (!lease.exists)
-        return coord__refuse(space->context, COORD_ERROR_LEASE_NOT_FOUND);
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_LEASE_NOT_FOUND);
     TRY(clock_read(space->context, &clock));
     TRY(remove_lease(space, &lease, &bytes_left, out_more));
     /* R3: an earlier leader that returns must not take the lease for open. */
     return clock_save(space->context, &clock);
 }
 
-static status run(struct coord_space *space, const struct coord_request *request,
-                  struct coord_response *out)
+static status run(struct keyspace_space *space, const struct keyspace_request *request,
+                  struct keyspace_response *out)
 {
-    struct coord_context *context = space->context;
+    struct keyspace_context *context = space->context;
     switch (request->kind) {
-    case COORD_LEASE_GRANT: return grant(context, &request->lease, &out->lease);
-    case COORD_LEASE_REVOKE: return revoke(space, request->lease.id, &out->is_unfinished);
-    case COORD_LEASE_RENEW: return renew(context, &request->renew, &out->leases.leases);
-    case COORD_LEASE_TIME: return time_left(context, &request->lease, &out->lease);
+    case KEYSPACE_LEASE_GRANT: return grant(context, &request->lease, &out->lease);
+    case KEYSPACE_LEASE_REVOKE: return revoke(space, request->lease.id, &out->is_unfinished);
+    case KEYSPACE_LEASE_RENEW: return renew(context, &request->renew, &out->leases.leases);
+    case KEYSPACE_LEASE_TIME: return time_left(context, &request->lease, &out->lease);
     default: return list_due(context, 1, UINT64_MAX - 1, SIZE_MAX, &out->leases.leases);
     }
 }
 
-status lease__run(struct coord_space *space, const struct coord_request *request,
-                  struct coord_response *out)
+status lease__run(struct keyspace_space *space, const struct keyspace_request *request,
+                  struct keyspace_response *out)
 {
     TRY(run(space, request, out));
     out->lease.header.revision = space__now(space); /* every response begins with its header */
     return OK;
 }
 
-status lease__finish(struct coord_context *context, int64_t id, struct coord_response *response)
+status lease__finish(struct keyspace_context *context, int64_t id,
+                     struct keyspace_response *response)
 {
-    struct coord_space space;
+    struct keyspace_space space;
     struct lease lease;
     int64_t bytes_left = ENTRY_BYTES_MAX;
     TRY(space__open(context, &space));
@@ -398,21 +400,21 @@ status lease__finish(struct coord_context *context, int64_t id, struct coord_res
 
 /* --- expiry --- */
 
-status coord_expiry_is_due(struct coord_context *context, bool *out)
+status keyspace_expiry_is_due(struct keyspace_context *context, bool *out)
 {
     struct clock clock;
-    struct coord_leases first;
+    struct keyspace_leases first;
     TRY(clock_read(context, &clock));
-    bool saves = !clock.is_claimed || clock.unsaved_ms >= COORD_CLOCK_SAVE_MS;
+    bool saves = !clock.is_claimed || clock.unsaved_ms >= KEYSPACE_CLOCK_SAVE_MS;
     TRY(list_due(context, 0, saves ? UINT64_MAX - 1 : clock.now_ms, 1, &first));
     *out = first.count > 0;
     return OK;
 }
 
-status coord_expire(struct coord_context *context)
+status keyspace_expire(struct keyspace_context *context)
 {
-    struct coord_space space;
-    struct coord_leases due;
+    struct keyspace_space space;
+    struct keyspace_leases due;
     struct clock clock;
     int64_t bytes_left = ENTRY_BYTES_MAX;
     bool more = false;

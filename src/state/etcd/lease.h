@@ -9,32 +9,33 @@
  * nodes are down, and while the leader is paused. The date of a machine does not matter.
  *
  * Grants, renewals and expiry are entries of the log. So a new leader knows how much time each
- * lease has left, up to COORD_CLOCK_SAVE_MS in the lease's favour. Only a busy leader keeps
+ * lease has left, up to KEYSPACE_CLOCK_SAVE_MS in the lease's favour. Only a busy leader keeps
  * renewals in memory (renewals.h). Its successor gives those leases their whole time, once.
  */
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
 enum {
-    COORD_TTL_MIN = 2,
-    COORD_CLOCK_SAVE_MS = 1000,
+    KEYSPACE_TTL_MIN = 2,
+    KEYSPACE_CLOCK_SAVE_MS = 1000,
     /* A lease lasts so much longer than promised. Renewals soon after another write nothing. */
-    COORD_LEASE_SLACK_MS = 250,
-    COORD_TIMER_STEP_MAX_MS = 1000 /* a longer gap between two readings was a pause */
+    KEYSPACE_LEASE_SLACK_MS = 250,
+    KEYSPACE_TIMER_STEP_MAX_MS = 1000 /* a longer gap between two readings was a pause */
 };
 
 /* How long this process has led. It must be read several times a second. */
-struct coord_timer {
+struct keyspace_timer {
     uint64_t epoch; /* random, not 0: no other process has it */
     uint64_t read_ns;
     uint64_t led_ns;
 };
-struct coord_time coord_timer_read(struct coord_timer *timer, uint64_t now_ns, bool leads);
+struct keyspace_time keyspace_timer_read(struct keyspace_timer *timer, uint64_t now_ns, bool leads);
 
-/* Whether coord_expire would write something at context->time. */
-status coord_expiry_is_due(struct coord_context *context, bool *out);
+/* Whether keyspace_expire would write something at context->time. */
+status keyspace_expiry_is_due(struct keyspace_context *context, bool *out);
 /* Saves the clock and revokes leases that have run out, each at a revision of its own. One call
  * does as much as fits into an entry. After a failure the batch must be dropped. */
-status coord_expire(struct coord_context *context);
+status keyspace_expire(struct keyspace_context *context);
 
 /* The keys of a lease, in the arena; none if there is no such lease. */
-status coord_lease_keys(struct coord_context *context, int64_t id, struct coord_names *out);
+status keyspace_lease_keys(struct keyspace_context *context, int64_t id,
+                           struct keyspace_names *out);

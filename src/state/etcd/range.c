@@ -10,21 +10,21 @@
  *     after the others, and sorted in. A row alone tells whether a revision sees it (C2). So a name
  *     is read only if it may be in the answer, or if it has the stem of a bound.
  */
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 #include <stdlib.h>
 
 /* --- scanning versions --- */
 
 struct version_scan {
-    struct coord_context *context;
+    struct keyspace_context *context;
     int64_t revision; /* 0: the live rows only */
     struct kv_cursor *live;
     struct kv_cursor *past; /* NULL: the live rows only */
     bool live_found;
     bool past_found;
-    struct coord_kv live_kv;
-    struct coord_kv past_kv;
+    struct keyspace_kv live_kv;
+    struct keyspace_kv past_kv;
     int64_t past_replaced;
     size_t name_size;
     char past_name[KEY_ETCD_MAX];
@@ -33,19 +33,19 @@ struct version_scan {
 
 static status advance_live(struct version_scan *scan)
 {
-    struct coord_context *context = scan->context;
+    struct keyspace_context *context = scan->context;
     struct str key;
     struct str row;
     TRY(kv_next(scan->live, context->diag, &key, &row, &scan->live_found));
     if (!scan->live_found)
         return OK;
-    scan->live_kv = (struct coord_kv){.key = str_from_pos(key, KEY_ETCD_HEAD)};
+    scan->live_kv = (struct keyspace_kv){.key = str_from_pos(key, KEY_ETCD_HEAD)};
     return rows__live_decode(context, row, &scan->live_kv);
 }
 
 static status advance_past(struct version_scan *scan)
 {
-    struct coord_context *context = scan->context;
+    struct keyspace_context *context = scan->context;
     struct str key;
     struct str row;
     uint64_t revision = 0;
@@ -54,12 +54,13 @@ static status advance_past(struct version_scan *scan)
     TRY(kv_next(scan->past, context->diag, &key, &row, &scan->past_found));
     if (!scan->past_found)
         return OK;
-    scan->past_kv = (struct coord_kv){.key = key_etcd_past_name(key, scan->past_name, &revision)};
+    scan->past_kv =
+        (struct keyspace_kv){.key = key_etcd_past_name(key, scan->past_name, &revision)};
     return rows__past_decode(context, row, &scan->past_kv, &scan->past_replaced);
 }
 
-static status scan_rows(struct coord_context *context, const struct key *from, const struct key *to,
-                        struct kv_cursor **out)
+static status scan_rows(struct keyspace_context *context, const struct key *from,
+                        const struct key *to, struct kv_cursor **out)
 {
     return kv_scan(context->view, context->arena, key_str(from), key_str(to), context->diag, out);
 }
@@ -102,7 +103,7 @@ static void take_name(struct version_scan *scan)
 }
 
 /* The next key that the revision sees; its name is borrowed until the next call. */
-static status scan_next(struct version_scan *scan, struct coord_kv *out, bool *out_found)
+static status scan_next(struct version_scan *scan, struct keyspace_kv *out, bool *out_found)
 {
     bool seen = false;
     while (!seen && (scan->live_found || scan->past_found)) {
@@ -129,7 +130,7 @@ static status scan_next(struct version_scan *scan, struct coord_kv *out, bool *o
 
 /* --- collecting --- */
 
-static bool passes(const struct range_filter *filter, const struct coord_kv *kv)
+static bool passes(const struct range_filter *filter, const struct keyspace_kv *kv)
 {
     return filter == NULL ||
            ((filter->max_mod == 0 || kv->mod_revision <= filter->max_mod) &&
@@ -139,19 +140,19 @@ static bool passes(const struct range_filter *filter, const struct coord_kv *kv)
 }
 
 struct collection {
-    struct coord_kv *items;
+    struct keyspace_kv *items;
     size_t count;
     size_t capacity;
 };
 
-static status append(struct coord_context *context, struct collection *all,
-                     const struct coord_kv *kv)
+static status append(struct keyspace_context *context, struct collection *all,
+                     const struct keyspace_kv *kv)
 {
     if (all->count == all->capacity) {
         size_t capacity = all->capacity == 0 ? 8 : 2 * all->capacity;
-        struct coord_kv *items = arena_alloc(context->arena, capacity * sizeof(*items));
+        struct keyspace_kv *items = arena_alloc(context->arena, capacity * sizeof(*items));
         if (items == NULL)
-            return coord__no_memory(context);
+            return keyspace__no_memory(context);
         if (all->count > 0)
             memcpy(items, all->items, all->count * sizeof(*items));
         all->items = items;
@@ -161,10 +162,10 @@ static status append(struct coord_context *context, struct collection *all,
     return OK;
 }
 
-static status own_name(struct coord_context *context, struct coord_kv *kv)
+static status own_name(struct keyspace_context *context, struct keyspace_kv *kv)
 {
     kv->key = arena_copy(context->arena, kv->key);
-    return kv->key.data == NULL ? coord__no_memory(context) : OK;
+    return kv->key.data == NULL ? keyspace__no_memory(context) : OK;
 }
 
 /* --- long keys (R3) --- */
@@ -172,7 +173,7 @@ static status own_name(struct coord_context *context, struct coord_kv *kv)
 enum { STEM_END = KEY_ETCD_HEAD + KEY_ETCD_STEM };
 
 struct long_scan {
-    struct coord_context *context;
+    struct keyspace_context *context;
     const struct range_ask *ask;
     enum key_etcd_long kind;
     struct key from;
@@ -185,7 +186,7 @@ struct long_scan {
 
 static int by_name(const void *a, const void *b)
 {
-    return str_cmp(((const struct coord_kv *)a)->key, ((const struct coord_kv *)b)->key);
+    return str_cmp(((const struct keyspace_kv *)a)->key, ((const struct keyspace_kv *)b)->key);
 }
 
 static void keep_first(struct collection *all, size_t keep)
@@ -208,7 +209,7 @@ static bool is_inside(const struct range_ask *ask, struct str name)
 static status take_long(struct long_scan *scan, struct str key, struct str row)
 {
     const struct range_ask *ask = scan->ask;
-    struct coord_kv kv = {.version = 0};
+    struct keyspace_kv kv = {.version = 0};
     int64_t replaced = INT64_MAX;
     if (key.size < STEM_END)
         return rows__corrupt(scan->context, "a long key");
@@ -258,7 +259,7 @@ static status scan_long(struct long_scan *scan, enum key_etcd_long kind)
     return result;
 }
 
-static status collect_long(struct coord_context *context, const struct range_ask *ask,
+static status collect_long(struct keyspace_context *context, const struct range_ask *ask,
                            struct collection *all, int64_t *count)
 {
     struct long_scan scan = {.context = context, .ask = ask, .all = all};
@@ -281,7 +282,7 @@ static status collect_all(struct version_scan *scan, const struct range_ask *ask
                           struct collection *all, int64_t *count)
 {
     for (;;) {
-        struct coord_kv kv;
+        struct keyspace_kv kv;
         bool found = false;
         TRY(scan_next(scan, &kv, &found));
         if (!found || (ask->uncounted && all->count >= ask->keep))
@@ -294,12 +295,12 @@ static status collect_all(struct version_scan *scan, const struct range_ask *ask
     }
 }
 
-static status collect_range(struct coord_context *context, const struct range_ask *ask,
+static status collect_range(struct keyspace_context *context, const struct range_ask *ask,
                             struct collection *all, int64_t *count)
 {
     struct version_scan *scan = ARENA_NEW(context->arena, struct version_scan);
     if (scan == NULL)
-        return coord__no_memory(context);
+        return keyspace__no_memory(context);
     scan->context = context;
     scan->revision = ask->revision;
     status result = scan_open(scan, ask);
@@ -311,8 +312,8 @@ static status collect_range(struct coord_context *context, const struct range_as
 
 /* Finds the version of one key that a revision sees in the past rows: the first one that is not
  * newer. */
-static status find_past(struct coord_context *context, struct str name, int64_t revision,
-                        struct coord_kv *out, bool *out_found)
+static status find_past(struct keyspace_context *context, struct str name, int64_t revision,
+                        struct keyspace_kv *out, bool *out_found)
 {
     struct key from = key_etcd_past(name, (uint64_t)revision);
     struct key to = key_etcd_past(name, 0);
@@ -323,7 +324,7 @@ static status find_past(struct coord_context *context, struct str name, int64_t 
     TRY(scan_rows(context, &from, &to, &cursor));
     status result = kv_next(cursor, context->diag, &key, &row, out_found);
     if (is_ok(result) && *out_found) {
-        *out = (struct coord_kv){.key = name};
+        *out = (struct keyspace_kv){.key = name};
         result = rows__past_decode(context, row, out, &replaced);
         *out_found = replaced > revision;
     }
@@ -336,10 +337,10 @@ static status find_past(struct coord_context *context, struct str name, int64_t 
     return OK;
 }
 
-static status collect_one(struct coord_context *context, const struct range_ask *ask,
+static status collect_one(struct keyspace_context *context, const struct range_ask *ask,
                           struct collection *all, int64_t *count)
 {
-    struct coord_kv kv;
+    struct keyspace_kv kv;
     struct str row;
     bool found = false;
     TRY(rows__live_get(context, ask->key, &kv, &row, &found));
@@ -348,16 +349,16 @@ static status collect_one(struct coord_context *context, const struct range_ask 
     *count = found ? 1 : 0;
     if (!found || ask->keep == 0 || !passes(ask->filter, &kv))
         return OK;
-    all->items = ARENA_NEW(context->arena, struct coord_kv);
+    all->items = ARENA_NEW(context->arena, struct keyspace_kv);
     if (all->items == NULL)
-        return coord__no_memory(context);
+        return keyspace__no_memory(context);
     all->items[0] = kv; /* its key is borrowed from the request */
     all->count = 1;
     return OK;
 }
 
-status range__collect(struct coord_context *context, const struct range_ask *ask,
-                      struct coord_kvs *out, int64_t *out_count)
+status range__collect(struct keyspace_context *context, const struct range_ask *ask,
+                      struct keyspace_kvs *out, int64_t *out_count)
 {
     struct collection all = {0};
     int64_t count = 0;
@@ -365,52 +366,52 @@ status range__collect(struct coord_context *context, const struct range_ask *ask
         TRY(collect_one(context, ask, &all, &count));
     else if (range__is_all_above(ask->range_end) || str_cmp(ask->key, ask->range_end) < 0)
         TRY(collect_range(context, ask, &all, &count));
-    *out = (struct coord_kvs){all.items, all.count};
+    *out = (struct keyspace_kvs){all.items, all.count};
     *out_count = count;
     return OK;
 }
 
 /* --- the operation --- */
 
-status range__check_revision(struct coord_space *space, int64_t revision)
+status range__check_revision(struct keyspace_space *space, int64_t revision)
 {
     if (revision > space__now(space))
-        return coord__refuse(space->context, COORD_ERROR_FUTURE_REVISION);
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_FUTURE_REVISION);
     if (revision > 0 && revision < space->compacted)
-        return coord__refuse(space->context, COORD_ERROR_COMPACTED);
+        return keyspace__refuse(space->context, KEYSPACE_ERROR_COMPACTED);
     return OK;
 }
 
 /* How many keys to collect. Only an answer in order of keys may stop early. One key more than asked
  * for shows whether there are more. */
-static size_t keys_wanted(const struct coord_range *request, bool filtered)
+static size_t keys_wanted(const struct keyspace_range *request, bool filtered)
 {
     if (request->count_only)
         return 0;
     bool in_order =
-        request->sort_order == COORD_SORT_NONE ||
-        (request->sort_order == COORD_SORT_ASCEND && request->sort_target == COORD_SORT_KEY);
+        request->sort_order == KEYSPACE_SORT_NONE ||
+        (request->sort_order == KEYSPACE_SORT_ASCEND && request->sort_target == KEYSPACE_SORT_KEY);
     if (request->limit <= 0 || filtered || !in_order || request->limit == INT64_MAX)
         return SIZE_MAX;
     return (size_t)request->limit + 1;
 }
 
-static status fetch_values(struct coord_context *context, struct coord_kvs *kvs)
+static status fetch_values(struct keyspace_context *context, struct keyspace_kvs *kvs)
 {
     for (size_t i = 0; i < kvs->count; i++)
         TRY(rows__value_get(context, &kvs->items[i]));
     return OK;
 }
 
-static status sort_and_cut(struct coord_context *context, const struct coord_range *request,
-                           struct coord_kvs *kvs, bool *out_more)
+static status sort_and_cut(struct keyspace_context *context, const struct keyspace_range *request,
+                           struct keyspace_kvs *kvs, bool *out_more)
 {
     int32_t order = request->sort_order;
-    bool by_value = request->sort_target == COORD_SORT_VALUE;
-    if (request->sort_target != COORD_SORT_KEY && order == COORD_SORT_NONE)
-        order = COORD_SORT_ASCEND;
-    if (request->sort_target == COORD_SORT_KEY && order == COORD_SORT_ASCEND)
-        order = COORD_SORT_NONE;
+    bool by_value = request->sort_target == KEYSPACE_SORT_VALUE;
+    if (request->sort_target != KEYSPACE_SORT_KEY && order == KEYSPACE_SORT_NONE)
+        order = KEYSPACE_SORT_ASCEND;
+    if (request->sort_target == KEYSPACE_SORT_KEY && order == KEYSPACE_SORT_ASCEND)
+        order = KEYSPACE_SORT_NONE;
     if (by_value)
         TRY(fetch_values(context, kvs));
     TRY(sort__kvs(context, kvs, request->sort_target, order));
@@ -424,8 +425,8 @@ static status sort_and_cut(struct coord_context *context, const struct coord_ran
     return OK;
 }
 
-status range__run(struct coord_space *space, const struct coord_range *request,
-                  struct coord_range_response *out)
+status range__run(struct keyspace_space *space, const struct keyspace_range *request,
+                  struct keyspace_range_response *out)
 {
     TRY(range__check_revision(space, request->revision));
     const struct range_filter filter = {request->min_mod_revision, request->max_mod_revision,
@@ -439,7 +440,7 @@ status range__run(struct coord_space *space, const struct coord_range *request,
                                   .keep = keys_wanted(request, filtered),
                                   .filter = filtered ? &filter : NULL,
                                   .uncounted = request->uncounted};
-    struct coord_range_response made = {.header = {.revision = space__now(space)}};
+    struct keyspace_range_response made = {.header = {.revision = space__now(space)}};
     TRY(range__collect(space->context, &ask, &made.kvs, &made.count));
     TRY(sort_and_cut(space->context, request, &made.kvs, &made.more));
     *out = made;

@@ -19,7 +19,7 @@ struct renewal {
     int64_t open_ttl; /* R3; 0: the row must be read */
 };
 
-static struct renewal *slot_of(const struct coord_renewals *renewals, int64_t id)
+static struct renewal *slot_of(const struct keyspace_renewals *renewals, int64_t id)
 {
     size_t at = (size_t)hash128((struct str){(const char *)&id, sizeof(id)}, renewals->seed).low;
     for (;; at++) {
@@ -29,13 +29,13 @@ static struct renewal *slot_of(const struct coord_renewals *renewals, int64_t id
     }
 }
 
-static void release(const struct coord_renewals *renewals)
+static void release(const struct keyspace_renewals *renewals)
 {
     renewals->allocator->release(renewals->allocator, renewals->slots,
                                  renewals->slot_count * sizeof(struct renewal));
 }
 
-void coord_renewals_clear(struct coord_renewals *renewals, uint64_t now_ms)
+void keyspace_renewals_clear(struct keyspace_renewals *renewals, uint64_t now_ms)
 {
     if (renewals->slots != NULL)
         release(renewals);
@@ -45,9 +45,9 @@ void coord_renewals_clear(struct coord_renewals *renewals, uint64_t now_ms)
 }
 
 /* Moves the renewals that still last into a table that they fill by half at most. */
-static bool rebuild(struct coord_renewals *renewals, uint64_t now_ms)
+static bool rebuild(struct keyspace_renewals *renewals, uint64_t now_ms)
 {
-    const struct coord_renewals old = *renewals;
+    const struct keyspace_renewals old = *renewals;
     size_t count = 0;
     size_t slot_count = SLOTS_MIN;
     for (size_t i = 0; i < old.slot_count; i++)
@@ -68,7 +68,7 @@ static bool rebuild(struct coord_renewals *renewals, uint64_t now_ms)
     return true;
 }
 
-bool renewals__is_busy(struct coord_renewals *renewals, uint64_t now_ms)
+bool renewals__is_busy(struct keyspace_renewals *renewals, uint64_t now_ms)
 {
     uint64_t second = now_ms / 1000;
     if (second != renewals->second) {
@@ -80,7 +80,7 @@ bool renewals__is_busy(struct coord_renewals *renewals, uint64_t now_ms)
     return u64_max(renewals->in_second, renewals->in_second_before) > renewals->written_per_s;
 }
 
-static struct renewal *find(const struct coord_renewals *renewals, int64_t id)
+static struct renewal *find(const struct keyspace_renewals *renewals, int64_t id)
 {
     struct renewal *slot = renewals->count == 0 ? NULL : slot_of(renewals, id);
     return slot == NULL || slot->id == 0 ? NULL : slot;
@@ -88,14 +88,14 @@ static struct renewal *find(const struct coord_renewals *renewals, int64_t id)
 
 static void fill(struct renewal *slot, int64_t id, uint64_t now_ms, int64_t ttl)
 {
-    uint64_t until_ms = now_ms + (uint64_t)ttl * 1000 + COORD_LEASE_SLACK_MS;
+    uint64_t until_ms = now_ms + (uint64_t)ttl * 1000 + KEYSPACE_LEASE_SLACK_MS;
     *slot = (struct renewal){id, now_ms, u64_max(slot->until_ms, until_ms), ttl};
 }
 
-bool renewals__keep(struct coord_renewals *renewals, int64_t id, uint64_t now_ms, int64_t ttl)
+bool renewals__keep(struct keyspace_renewals *renewals, int64_t id, uint64_t now_ms, int64_t ttl)
 {
     if (renewals->count >= renewals->slot_count / 4 * 3 && !rebuild(renewals, now_ms)) {
-        coord_renewals_clear(renewals, now_ms); /* R1 */
+        keyspace_renewals_clear(renewals, now_ms); /* R1 */
         return false;
     }
     struct renewal *slot = slot_of(renewals, id);
@@ -104,7 +104,7 @@ bool renewals__keep(struct coord_renewals *renewals, int64_t id, uint64_t now_ms
     return true;
 }
 
-int64_t renewals__keep_again(struct coord_renewals *renewals, int64_t id, uint64_t now_ms)
+int64_t renewals__keep_again(struct keyspace_renewals *renewals, int64_t id, uint64_t now_ms)
 {
     struct renewal *slot = find(renewals, id);
     if (slot == NULL || slot->open_ttl == 0)
@@ -113,14 +113,14 @@ int64_t renewals__keep_again(struct coord_renewals *renewals, int64_t id, uint64
     return slot->open_ttl;
 }
 
-void renewals__close(struct coord_renewals *renewals, int64_t id)
+void renewals__close(struct keyspace_renewals *renewals, int64_t id)
 {
     struct renewal *slot = find(renewals, id);
     if (slot != NULL)
         slot->open_ttl = 0;
 }
 
-bool renewals__latest(const struct coord_renewals *renewals, int64_t id, uint64_t *out_ms)
+bool renewals__latest(const struct keyspace_renewals *renewals, int64_t id, uint64_t *out_ms)
 {
     const struct renewal *slot = find(renewals, id);
     *out_ms = slot != NULL ? slot->renewed_ms : renewals->since_ms;

@@ -16,11 +16,11 @@
  */
 #include "base/alloc.h"
 
-enum { COORD_RENEWALS_WRITTEN_PER_S = 1000 };
+enum { KEYSPACE_RENEWALS_WRITTEN_PER_S = 1000 };
 
 struct renewal;
 /* The owner sets the first three members and zeroes the others. */
-struct coord_renewals {
+struct keyspace_renewals {
     struct allocator *allocator;
     uint64_t seed; /* random: clients choose the ids */
     uint32_t written_per_s;
@@ -36,14 +36,14 @@ struct coord_renewals {
 };
 
 /* Forgets every renewal, and frees the memory. */
-void coord_renewals_clear(struct coord_renewals *renewals, uint64_t now_ms);
+void keyspace_renewals_clear(struct keyspace_renewals *renewals, uint64_t now_ms);
 /* Counts a renewal. True: there are too many to write them. */
-bool renewals__is_busy(struct coord_renewals *renewals, uint64_t now_ms);
+bool renewals__is_busy(struct keyspace_renewals *renewals, uint64_t now_ms);
 /* Keeps a renewal. The caller must open the row of the lease. False: there is no room. */
-bool renewals__keep(struct coord_renewals *renewals, int64_t id, uint64_t now_ms, int64_t ttl);
+bool renewals__keep(struct keyspace_renewals *renewals, int64_t id, uint64_t now_ms, int64_t ttl);
 /* Keeps a renewal if the row is known to be open, and returns its seconds; else 0. */
-int64_t renewals__keep_again(struct coord_renewals *renewals, int64_t id, uint64_t now_ms);
+int64_t renewals__keep_again(struct keyspace_renewals *renewals, int64_t id, uint64_t now_ms);
 /* The row of the lease is closed or deleted. */
-void renewals__close(struct coord_renewals *renewals, int64_t id);
+void renewals__close(struct keyspace_renewals *renewals, int64_t id);
 /* The latest time at which the lease may have been renewed. True: it was, by this leader. */
-bool renewals__latest(const struct coord_renewals *renewals, int64_t id, uint64_t *out_ms);
+bool renewals__latest(const struct keyspace_renewals *renewals, int64_t id, uint64_t *out_ms);

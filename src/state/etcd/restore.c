@@ -11,27 +11,27 @@
  */
 #include "state/etcd/restore.h"
 
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 enum { DISCARD_ROWS = 4000 };
 static const int64_t revision_max = INT64_MAX / 2;
 
 /* --- out --- */
 
-status coord_dump_record(struct coord_context *context, struct coord_dump *dump,
-                         struct coord_record *out, bool *out_found)
+status keyspace_dump_record(struct keyspace_context *context, struct keyspace_dump *dump,
+                            struct keyspace_record *out, bool *out_found)
 {
-    struct coord_change change;
+    struct keyspace_change change;
     if (dump->cursor == NULL)
         TRY(rows__changes_open(context, 0, INT64_MAX, &dump->cursor));
     TRY(rows__changes_next(context, dump->cursor, &change, out_found));
     if (*out_found)
-        *out = (struct coord_record){change.kind == COORD_CHANGE_DELETE, change.kv};
+        *out = (struct keyspace_record){change.kind == KEYSPACE_CHANGE_DELETE, change.kv};
     return OK;
 }
 
-status coord_dump_lease(struct coord_context *context, struct coord_dump *dump,
-                        struct coord_lease *out, bool *out_found)
+status keyspace_dump_lease(struct keyspace_context *context, struct keyspace_dump *dump,
+                           struct keyspace_lease *out, bool *out_found)
 {
     struct key first = key_etcd_lease(0);
     struct str key;
@@ -44,8 +44,8 @@ status coord_dump_lease(struct coord_context *context, struct coord_dump *dump,
     if (!*out_found)
         return OK;
     struct cursor at = cursor_of(row);
-    *out = (struct coord_lease){.id = (int64_t)key_read_u64(key, KEY_ETCD_HEAD),
-                                .ttl = (int64_t)cursor_varint(&at)};
+    *out = (struct keyspace_lease){.id = (int64_t)key_read_u64(key, KEY_ETCD_HEAD),
+                                   .ttl = (int64_t)cursor_varint(&at)};
     return at.failed ? rows__corrupt(context, "a lease") : OK;
 }
 
@@ -66,7 +66,7 @@ static struct key progress_key(void)
     return key;
 }
 
-static status progress_get(struct coord_context *context, struct progress *out)
+static status progress_get(struct keyspace_context *context, struct progress *out)
 {
     struct key key = progress_key();
     struct str row;
@@ -84,7 +84,7 @@ static status progress_get(struct coord_context *context, struct progress *out)
     return at.failed ? rows__corrupt(context, "an import") : OK;
 }
 
-static status progress_put(struct coord_context *context, const struct progress *progress)
+static status progress_put(struct keyspace_context *context, const struct progress *progress)
 {
     struct key key = progress_key();
     struct row_head head = {.size = 0};
@@ -96,30 +96,30 @@ static status progress_put(struct coord_context *context, const struct progress 
     return kv_put(context->batch, key_str(&key), rows__head_str(&head), context->diag);
 }
 
-status coord_check_complete(struct coord_context *context)
+status keyspace_check_complete(struct keyspace_context *context)
 {
     struct progress progress;
     TRY(progress_get(context, &progress));
-    return progress.is_running ? coord__refuse(context, COORD_ERROR_IMPORT_UNFINISHED) : OK;
+    return progress.is_running ? keyspace__refuse(context, KEYSPACE_ERROR_IMPORT_UNFINISHED) : OK;
 }
 
 /* --- step 0 --- */
 
-static status check_empty(struct coord_context *context)
+static status check_empty(struct keyspace_context *context)
 {
-    struct coord_space space;
-    struct coord_dump dump = {NULL};
-    struct coord_lease lease;
+    struct keyspace_space space;
+    struct keyspace_dump dump = {NULL};
+    struct keyspace_lease lease;
     bool has_lease = false;
     TRY(space__open(context, &space));
-    status result = coord_dump_lease(context, &dump, &lease, &has_lease);
+    status result = keyspace_dump_lease(context, &dump, &lease, &has_lease);
     kv_close(dump.cursor);
     TRY(result);
     bool is_used = space.revision > 1 || space.compacted >= 0 || has_lease;
-    return is_used ? coord__refuse(context, COORD_ERROR_IMPORT_NOT_EMPTY) : OK;
+    return is_used ? keyspace__refuse(context, KEYSPACE_ERROR_IMPORT_NOT_EMPTY) : OK;
 }
 
-static status discard_kind(struct coord_context *context, char kind, uint32_t *rows_left)
+static status discard_kind(struct keyspace_context *context, char kind, uint32_t *rows_left)
 {
     struct key counters = key_etcd_counters();
     const char prefix[KEY_ETCD_HEAD] = {key_str(&counters).data[0], kind};
@@ -141,7 +141,7 @@ static status discard_kind(struct coord_context *context, char kind, uint32_t *r
 }
 
 /* While rows are left, the import has the id 0, which no step may have. */
-static status begin(struct coord_context *context, const struct coord_import *step,
+static status begin(struct keyspace_context *context, const struct keyspace_import *step,
                     const struct progress *before, bool *out_again)
 {
     uint32_t rows_left = DISCARD_ROWS;
@@ -156,33 +156,33 @@ static status begin(struct coord_context *context, const struct coord_import *st
 
 /* --- later steps --- */
 
-static status refuse_record(struct coord_context *context, const struct coord_record *record,
+static status refuse_record(struct keyspace_context *context, const struct keyspace_record *record,
                             const char *why)
 {
     return FAIL(context->diag, INVALID, "cannot import the change of revision %lld: %s",
                 (long long)record->kv.mod_revision, why);
 }
 
-status coord_import_check(struct coord_context *context, const struct coord_record *record)
+status keyspace_import_check(struct keyspace_context *context, const struct keyspace_record *record)
 {
-    const struct coord_kv *kv = &record->kv;
-    const struct coord_request put = {COORD_PUT, .put = {.key = kv->key}};
+    const struct keyspace_kv *kv = &record->kv;
+    const struct keyspace_request put = {KEYSPACE_PUT, .put = {.key = kv->key}};
     if (kv->mod_revision < 2 || kv->mod_revision > revision_max ||
         (!record->is_deletion &&
          (kv->create_revision < 1 || kv->create_revision > kv->mod_revision || kv->version < 1 ||
           kv->version > kv->mod_revision)))
         return refuse_record(context, record, "its revisions or its version are impossible");
-    if (kv->key.size + kv->value.size > COORD_REQUEST_MAX_BYTES)
+    if (kv->key.size + kv->value.size > KEYSPACE_REQUEST_MAX_BYTES)
         return refuse_record(context, record, "it is larger than 1.5 MiB");
-    struct coord_context quiet = {.arena = context->arena};
-    return is_ok(coord_check(&quiet, &put))
+    struct keyspace_context quiet = {.arena = context->arena};
+    return is_ok(keyspace_check(&quiet, &put))
                ? OK
-               : refuse_record(context, record, coord_error_text(quiet.error));
+               : refuse_record(context, record, keyspace_error_text(quiet.error));
 }
 
 /* I2 */
-static status retire(struct coord_context *context, const struct coord_kv *before, struct str row,
-                     int64_t revision, int64_t compacted)
+static status retire(struct keyspace_context *context, const struct keyspace_kv *before,
+                     struct str row, int64_t revision, int64_t compacted)
 {
     struct key value = key_etcd_change((uint64_t)before->mod_revision, before->sub);
     if (revision > compacted || before->mod_revision == compacted)
@@ -190,13 +190,14 @@ static status retire(struct coord_context *context, const struct coord_kv *befor
     return kv_delete(context->batch, key_str(&value), context->diag);
 }
 
-static status add_record(struct coord_context *context, const struct coord_record *record,
+static status add_record(struct keyspace_context *context, const struct keyspace_record *record,
                          int64_t compacted)
 {
-    const struct coord_kv *kv = &record->kv;
-    struct coord_change change = {record->is_deletion ? COORD_CHANGE_DELETE : COORD_CHANGE_PUT,
-                                  {kv->key, .mod_revision = kv->mod_revision, .sub = kv->sub}};
-    struct coord_kv before = {.lease = 0};
+    const struct keyspace_kv *kv = &record->kv;
+    struct keyspace_change change = {record->is_deletion ? KEYSPACE_CHANGE_DELETE
+                                                         : KEYSPACE_CHANGE_PUT,
+                                     {kv->key, .mod_revision = kv->mod_revision, .sub = kv->sub}};
+    struct keyspace_kv before = {.lease = 0};
     struct str row;
     bool existed = false;
     TRY(rows__live_get(context, kv->key, &before, &row, &existed));
@@ -219,13 +220,13 @@ static status add_record(struct coord_context *context, const struct coord_recor
     return is_cleaned ? OK : rows__change_put(context, &change);
 }
 
-static status add_records(struct coord_context *context, const struct coord_import *step,
+static status add_records(struct keyspace_context *context, const struct keyspace_import *step,
                           struct progress *progress)
 {
     for (size_t i = 0; i < step->records.count; i++) {
-        const struct coord_record *record = &step->records.items[i];
-        const struct coord_kv *kv = &record->kv;
-        TRY(coord_import_check(context, record));
+        const struct keyspace_record *record = &step->records.items[i];
+        const struct keyspace_kv *kv = &record->kv;
+        TRY(keyspace_import_check(context, record));
         if (kv->mod_revision > step->revision || kv->mod_revision < progress->revision ||
             (kv->mod_revision == progress->revision && kv->sub <= progress->sub))
             return refuse_record(context, record, "it is out of order");
@@ -237,11 +238,11 @@ static status add_records(struct coord_context *context, const struct coord_impo
 }
 
 /* Each lease gets its whole time again, as after a start of etcd. */
-static status add_leases(struct coord_space *space, const struct coord_leases *leases)
+static status add_leases(struct keyspace_space *space, const struct keyspace_leases *leases)
 {
     for (size_t i = 0; i < leases->count; i++) {
-        const struct coord_request grant = {COORD_LEASE_GRANT, .lease = leases->items[i]};
-        struct coord_response response = {0};
+        const struct keyspace_request grant = {KEYSPACE_LEASE_GRANT, .lease = leases->items[i]};
+        struct keyspace_response response = {0};
         if (grant.lease.id == 0)
             return FAIL(space->context->diag, INVALID, "cannot import a lease without an id");
         TRY(lease__run(space, &grant, &response));
@@ -249,10 +250,10 @@ static status add_leases(struct coord_space *space, const struct coord_leases *l
     return OK;
 }
 
-static status go_on(struct coord_context *context, const struct coord_import *step,
+static status go_on(struct keyspace_context *context, const struct keyspace_import *step,
                     struct progress *progress)
 {
-    struct coord_space space;
+    struct keyspace_space space;
     TRY(space__open(context, &space));
     space.revision = step->revision;
     space.compacted = step->compacted > 0 ? step->compacted : -1;
@@ -260,7 +261,7 @@ static status go_on(struct coord_context *context, const struct coord_import *st
     space.keeps_cleaned = step->compacted > 0;
     if (progress->id != step->id || !progress->is_running || step->step != progress->step + 1 ||
         step->revision < progress->revision)
-        return coord__refuse(context, COORD_ERROR_IMPORT_REPLACED);
+        return keyspace__refuse(context, KEYSPACE_ERROR_IMPORT_REPLACED);
     TRY(add_records(context, step, progress));
     TRY(add_leases(&space, &step->leases));
     progress->step = step->step;
@@ -269,17 +270,18 @@ static status go_on(struct coord_context *context, const struct coord_import *st
     return step->is_last ? space__save(&space) : OK;
 }
 
-status coord_import(struct coord_context *context, const struct coord_import *step, bool *out_again)
+status keyspace_import(struct keyspace_context *context, const struct keyspace_import *step,
+                       bool *out_again)
 {
     struct progress progress;
     size_t mark = kv_batch_mark(context->batch);
     size_t items = step->records.count + step->leases.count;
     context->view = kv_batch_reader(context->batch);
-    context->error = COORD_ERROR_NONE;
+    context->error = KEYSPACE_ERROR_NONE;
     *out_again = false;
     if (step->id == 0 || step->revision < 1 || step->revision > revision_max ||
         step->compacted < 0 || step->compacted > step->revision ||
-        items > (step->step == 0 ? 0 : COORD_IMPORT_ITEMS_MAX))
+        items > (step->step == 0 ? 0 : KEYSPACE_IMPORT_ITEMS_MAX))
         return FAIL(context->diag, INVALID, "a step of the import has impossible numbers");
     TRY(progress_get(context, &progress));
     if (progress.id == step->id && step->step <= progress.step)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rows.c - converts rows of etcd's key space to bytes and back; coord_internal.h has their form.
+ * rows.c - converts rows of etcd's key space to bytes and back; keyspace_internal.h has their form.
  */
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 void rows__head_number(struct row_head *head, uint64_t value)
 {
@@ -17,62 +17,63 @@ static const struct {
     int32_t code;
     const char *text;
 } errors[] = {
-    [COORD_ERROR_NONE] = {0, STATUS_OK, ""},
-#define COORD_ERROR(name, grpc, code, text) [COORD_ERROR_##name] = {grpc, STATUS_##code, text},
+    [KEYSPACE_ERROR_NONE] = {0, STATUS_OK, ""},
+#define KEYSPACE_ERROR(name, grpc, code, text)                                                     \
+    [KEYSPACE_ERROR_##name] = {grpc, STATUS_##code, text},
 #include "state/etcd/errors.def"
-#undef COORD_ERROR
+#undef KEYSPACE_ERROR
 };
 
-int coord_error_grpc(enum coord_error error)
+int keyspace_error_grpc(enum keyspace_error error)
 {
-    ASSERT(error < COORD_ERROR_COUNT);
+    ASSERT(error < KEYSPACE_ERROR_COUNT);
     return errors[error].grpc;
 }
 
-const char *coord_error_text(enum coord_error error)
+const char *keyspace_error_text(enum keyspace_error error)
 {
-    ASSERT(error < COORD_ERROR_COUNT);
+    ASSERT(error < KEYSPACE_ERROR_COUNT);
     return errors[error].text;
 }
 
-status coord__refuse(struct coord_context *context, enum coord_error error)
+status keyspace__refuse(struct keyspace_context *context, enum keyspace_error error)
 {
     context->error = error;
     return diag_fail(context->diag, errors[error].code, __FILE__, __LINE__, "%s",
                      errors[error].text);
 }
 
-status coord__no_memory(struct coord_context *context)
+status keyspace__no_memory(struct keyspace_context *context)
 {
     return FAIL(context->diag, NOMEM,
                 "could not answer the request: it needs more memory than a request may take");
 }
 
-status rows__corrupt(struct coord_context *context, const char *what)
+status rows__corrupt(struct keyspace_context *context, const char *what)
 {
     return FAIL(context->diag, CORRUPT, "a row of the key space (%s) cannot be read", what);
 }
 
 /* --- counters --- */
 
-status coord_revisions(struct kv_reader *view, struct diag *diag, struct coord_revisions *out)
+status keyspace_revisions(struct kv_reader *view, struct diag *diag, struct keyspace_revisions *out)
 {
-    struct coord_context context = {.view = view, .diag = diag};
-    struct coord_space space;
+    struct keyspace_context context = {.view = view, .diag = diag};
+    struct keyspace_space space;
     TRY(space__open(&context, &space));
-    *out = (struct coord_revisions){.newest = space.revision,
-                                    .compacted = space.compacted,
-                                    .cleaned = space.cleaned,
-                                    .kept = space.cleaned + (space.keeps_cleaned ? 0 : 1)};
+    *out = (struct keyspace_revisions){.newest = space.revision,
+                                       .compacted = space.compacted,
+                                       .cleaned = space.cleaned,
+                                       .kept = space.cleaned + (space.keeps_cleaned ? 0 : 1)};
     return OK;
 }
 
-status space__open(struct coord_context *context, struct coord_space *out)
+status space__open(struct keyspace_context *context, struct keyspace_space *out)
 {
     struct key key = key_etcd_counters();
     struct str row;
     bool found = false;
-    *out = (struct coord_space){.context = context, .revision = 1, .compacted = -1};
+    *out = (struct keyspace_space){.context = context, .revision = 1, .compacted = -1};
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (!found)
         return OK;
@@ -85,7 +86,7 @@ status space__open(struct coord_context *context, struct coord_space *out)
     return at.failed ? rows__corrupt(context, "counters") : OK;
 }
 
-status space__save(const struct coord_space *space)
+status space__save(const struct keyspace_space *space)
 {
     struct key key = key_etcd_counters();
     struct row_head head = {.size = 0};
@@ -102,7 +103,7 @@ status space__save(const struct coord_space *space)
 
 /* --- live and past versions --- */
 
-static bool live_read(struct cursor *at, struct coord_kv *out)
+static bool live_read(struct cursor *at, struct keyspace_kv *out)
 {
     out->create_revision = (int64_t)cursor_varint(at);
     out->mod_revision = (int64_t)cursor_varint(at);
@@ -112,20 +113,20 @@ static bool live_read(struct cursor *at, struct coord_kv *out)
     return !at->failed;
 }
 
-status rows__live_decode(struct coord_context *context, struct str row, struct coord_kv *out)
+status rows__live_decode(struct keyspace_context *context, struct str row, struct keyspace_kv *out)
 {
     struct cursor at = cursor_of(row);
     return live_read(&at, out) ? OK : rows__corrupt(context, "a key");
 }
 
-status rows__live_get(struct coord_context *context, struct str name, struct coord_kv *out,
+status rows__live_get(struct keyspace_context *context, struct str name, struct keyspace_kv *out,
                       struct str *out_row, bool *out_found)
 {
     struct key key = key_etcd_live(name);
     TRY(kv_get(context->view, key_str(&key), context->diag, out_row, out_found));
     if (!*out_found)
         return OK;
-    *out = (struct coord_kv){.key = name};
+    *out = (struct keyspace_kv){.key = name};
     TRY(rows__live_decode(context, *out_row, out));
     struct str owner = name;
     if (key_etcd_fits(name))
@@ -136,17 +137,17 @@ status rows__live_get(struct coord_context *context, struct str name, struct coo
 }
 
 /* C6. A key that has a version owns its slot already. */
-static status check_slot(struct coord_context *context, const struct key *key,
-                         const struct coord_kv *kv)
+static status check_slot(struct keyspace_context *context, const struct key *key,
+                         const struct keyspace_kv *kv)
 {
     struct str row;
     bool is_taken = false;
     if (kv->version == 1 && !key_etcd_fits(kv->key))
         TRY(kv_get(context->view, key_str(key), context->diag, &row, &is_taken));
-    return is_taken ? coord__refuse(context, COORD_ERROR_KEY_COLLIDES) : OK;
+    return is_taken ? keyspace__refuse(context, KEYSPACE_ERROR_KEY_COLLIDES) : OK;
 }
 
-status rows__live_put(struct coord_context *context, const struct coord_kv *kv)
+status rows__live_put(struct keyspace_context *context, const struct keyspace_kv *kv)
 {
     struct key key = key_etcd_live(kv->key);
     struct row_head head = {.size = 0};
@@ -160,13 +161,13 @@ status rows__live_put(struct coord_context *context, const struct coord_kv *kv)
 }
 
 /* Puts head and tail as one row without a second copy. */
-static status put_joined(struct coord_context *context, const struct key *key,
+static status put_joined(struct keyspace_context *context, const struct key *key,
                          const struct row_head *head, struct str middle, struct str tail)
 {
     size_t size = head->size + middle.size + tail.size;
     char *row = arena_alloc(context->arena, size);
     if (row == NULL)
-        return coord__no_memory(context);
+        return keyspace__no_memory(context);
     memcpy(row, head->data, head->size);
     if (middle.size > 0)
         memcpy(row + head->size, middle.data, middle.size);
@@ -175,8 +176,8 @@ static status put_joined(struct coord_context *context, const struct key *key,
     return kv_put_borrowed(context->batch, key_str(key), (struct str){row, size}, context->diag);
 }
 
-status rows__past_put(struct coord_context *context, const struct coord_kv *kv, struct str live_row,
-                      int64_t replaced)
+status rows__past_put(struct keyspace_context *context, const struct keyspace_kv *kv,
+                      struct str live_row, int64_t replaced)
 {
     struct key key = key_etcd_past(kv->key, (uint64_t)kv->mod_revision);
     struct row_head head = {.size = 0};
@@ -184,7 +185,7 @@ status rows__past_put(struct coord_context *context, const struct coord_kv *kv, 
     return put_joined(context, &key, &head, live_row, STR(""));
 }
 
-status rows__past_decode(struct coord_context *context, struct str row, struct coord_kv *out,
+status rows__past_decode(struct keyspace_context *context, struct str row, struct keyspace_kv *out,
                          int64_t *out_replaced)
 {
     struct cursor at = cursor_of(row);
@@ -194,15 +195,15 @@ status rows__past_decode(struct coord_context *context, struct str row, struct c
 
 /* --- changes --- */
 
-status rows__change_put(struct coord_context *context, const struct coord_change *change)
+status rows__change_put(struct keyspace_context *context, const struct keyspace_change *change)
 {
-    const struct coord_kv *kv = &change->kv;
+    const struct keyspace_kv *kv = &change->kv;
     struct key key = key_etcd_change((uint64_t)kv->mod_revision, kv->sub);
     struct row_head head = {.size = 0};
     rows__head_number(&head, change->kind);
     rows__head_number(&head, (uint64_t)change->before_revision);
     rows__head_number(&head, change->before_sub);
-    if (change->kind == COORD_CHANGE_PUT) {
+    if (change->kind == KEYSPACE_CHANGE_PUT) {
         rows__head_number(&head, (uint64_t)kv->create_revision);
         rows__head_number(&head, (uint64_t)kv->version);
         rows__head_number(&head, (uint64_t)kv->lease);
@@ -212,20 +213,20 @@ status rows__change_put(struct coord_context *context, const struct coord_change
 }
 
 /* Key and value are borrowed from the row. `key` is the row's key. */
-static status change_decode(struct coord_context *context, struct str key, struct str row,
-                            struct coord_change *out)
+static status change_decode(struct keyspace_context *context, struct str key, struct str row,
+                            struct keyspace_change *out)
 {
     struct cursor at = cursor_of(row);
-    *out = (struct coord_change){.kind = cursor_u8(&at)};
+    *out = (struct keyspace_change){.kind = cursor_u8(&at)};
     out->kv.mod_revision = (int64_t)key_read_u64(key, KEY_ETCD_HEAD);
     out->kv.sub = key_read_u32(key, KEY_ETCD_HEAD + 8);
     out->before_revision = (int64_t)cursor_varint(&at);
     out->before_sub = (uint32_t)cursor_varint(&at);
-    if (out->kind == COORD_CHANGE_PUT) {
+    if (out->kind == KEYSPACE_CHANGE_PUT) {
         out->kv.create_revision = (int64_t)cursor_varint(&at);
         out->kv.version = (int64_t)cursor_varint(&at);
         out->kv.lease = (int64_t)cursor_varint(&at);
-    } else if (out->kind != COORD_CHANGE_DELETE) {
+    } else if (out->kind != KEYSPACE_CHANGE_DELETE) {
         return rows__corrupt(context, "a change");
     }
     out->kv.key = cursor_bytes(&at, cursor_varint(&at));
@@ -233,7 +234,7 @@ static status change_decode(struct coord_context *context, struct str key, struc
     return at.failed ? rows__corrupt(context, "a change") : OK;
 }
 
-status rows__changes_open(struct coord_context *context, int64_t first, int64_t last,
+status rows__changes_open(struct keyspace_context *context, int64_t first, int64_t last,
                           struct kv_cursor **out)
 {
     struct key from = key_etcd_change((uint64_t)first, 0);
@@ -241,8 +242,8 @@ status rows__changes_open(struct coord_context *context, int64_t first, int64_t 
     return kv_scan(context->view, context->arena, key_str(&from), key_str(&to), context->diag, out);
 }
 
-status rows__changes_next(struct coord_context *context, struct kv_cursor *cursor,
-                          struct coord_change *out, bool *out_found)
+status rows__changes_next(struct keyspace_context *context, struct kv_cursor *cursor,
+                          struct keyspace_change *out, bool *out_found)
 {
     struct str key;
     struct str row;
@@ -250,11 +251,11 @@ status rows__changes_next(struct coord_context *context, struct kv_cursor *curso
     return *out_found ? change_decode(context, key, row, out) : OK;
 }
 
-status rows__before_get(struct coord_context *context, const struct coord_change *change,
-                        struct coord_kv *out, bool *out_found)
+status rows__before_get(struct keyspace_context *context, const struct keyspace_change *change,
+                        struct keyspace_kv *out, bool *out_found)
 {
     struct key key = key_etcd_change((uint64_t)change->before_revision, change->before_sub);
-    struct coord_change before;
+    struct keyspace_change before;
     struct str row;
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, out_found));
     if (!*out_found)
@@ -265,8 +266,8 @@ status rows__before_get(struct coord_context *context, const struct coord_change
 }
 
 /* The put that made a version. */
-static status put_of(struct coord_context *context, const struct coord_kv *kv,
-                     struct coord_change *out)
+static status put_of(struct keyspace_context *context, const struct keyspace_kv *kv,
+                     struct keyspace_change *out)
 {
     struct key key = key_etcd_change((uint64_t)kv->mod_revision, kv->sub);
     struct str row;
@@ -275,20 +276,21 @@ static status put_of(struct coord_context *context, const struct coord_kv *kv,
     if (!found)
         return rows__corrupt(context, "a value is missing");
     TRY(change_decode(context, key_str(&key), row, out));
-    return out->kind == COORD_CHANGE_PUT ? OK : rows__corrupt(context, "a value is a deletion");
+    return out->kind == KEYSPACE_CHANGE_PUT ? OK : rows__corrupt(context, "a value is a deletion");
 }
 
-status rows__name_get(struct coord_context *context, const struct coord_kv *kv, struct str *out)
+status rows__name_get(struct keyspace_context *context, const struct keyspace_kv *kv,
+                      struct str *out)
 {
-    struct coord_change change = {.before_sub = 0};
+    struct keyspace_change change = {.before_sub = 0};
     TRY(put_of(context, kv, &change));
     *out = change.kv.key;
     return OK;
 }
 
-status rows__value_get(struct coord_context *context, struct coord_kv *kv)
+status rows__value_get(struct keyspace_context *context, struct keyspace_kv *kv)
 {
-    struct coord_change change = {.before_sub = 0};
+    struct keyspace_change change = {.before_sub = 0};
     TRY(put_of(context, kv, &change));
     if (!str_eq(change.kv.key, kv->key))
         return rows__corrupt(context, "a value is another key's");
@@ -296,5 +298,5 @@ status rows__value_get(struct coord_context *context, struct coord_kv *kv)
     if (context->batch == NULL)
         return OK;
     kv->value = arena_copy(context->arena, change.kv.value);
-    return kv->value.data == NULL ? coord__no_memory(context) : OK;
+    return kv->value.data == NULL ? keyspace__no_memory(context) : OK;
 }

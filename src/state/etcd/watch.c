@@ -101,7 +101,7 @@ static const char *refusal_of(struct watch_stream *stream, struct str key,
 {
     struct str end = request->range_end;
     if (request->start_revision < 0)
-        return coord_error_text(COORD_ERROR_COMPACTED);
+        return keyspace_error_text(KEYSPACE_ERROR_COMPACTED);
     if (stream->ops->may_read != NULL && !stream->ops->may_read(stream, key, end))
         return "etcdserver: permission denied";
     if (end.size > 0 && !range__is_all_above(end) && str_cmp(key, end) >= 0)
@@ -119,10 +119,10 @@ static int64_t next_id(struct watch_stream *stream)
 }
 
 static bool add(struct watch_stream *stream, int64_t id, struct str key,
-                const struct watch_create *request, const struct coord_revisions *state)
+                const struct watch_create *request, const struct keyspace_revisions *state)
 {
     bool has_own_start = request->start_revision != 0 &&
-                         (COORD_BUG != 303 || request->start_revision <= state->newest);
+                         (KEYSPACE_BUG != 303 || request->start_revision <= state->newest);
     const struct watcher model = {.stream = stream,
                                   .id = id,
                                   .start =
@@ -143,12 +143,12 @@ static bool add(struct watch_stream *stream, int64_t id, struct str key,
     return true;
 }
 
-status watch_create(struct watch_stream *stream, struct coord_context *context,
+status watch_create(struct watch_stream *stream, struct keyspace_context *context,
                     const struct watch_create *request)
 {
-    struct coord_revisions state;
+    struct keyspace_revisions state;
     struct str key = request->key.size == 0 ? STR("\0") : request->key;
-    TRY(coord_revisions(context->view, context->diag, &state));
+    TRY(keyspace_revisions(context->view, context->diag, &state));
     int64_t oldest = state.compacted > state.kept ? state.compacted : state.kept;
     bool is_too_old = request->start_revision != 0 && request->start_revision < oldest;
     struct watch_response answer = {.header.revision = state.newest, .created = true};
@@ -203,7 +203,7 @@ static void send_progress(struct watch_stream *stream, int64_t id)
 
 void watch__answer_progress(struct watch_stream *stream)
 {
-    if (!stream->wants_progress || (watch_is_behind(stream) && COORD_BUG != 302))
+    if (!stream->wants_progress || (watch_is_behind(stream) && KEYSPACE_BUG != 302))
         return;
     stream->wants_progress = false;
     for (size_t i = 0; i < stream->bucket_count; i++)

@@ -12,7 +12,7 @@
  * belong to one thread at a time.
  */
 #include "base/ring.h"
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
 enum { WATCH_PUT, WATCH_DELETE }; /* the type of an event */
 enum { WATCH_FRAGMENT_BYTES = 2 << 20, WATCH_NO_ID = -1 };
@@ -30,8 +30,8 @@ struct watch_create {
 };
 struct watch_event {
     int32_t type;
-    struct coord_kv kv;
-    struct coord_kv *prev_kv;
+    struct keyspace_kv kv;
+    struct keyspace_kv *prev_kv;
     /* Room for the sender's encoding. It is empty at first, and the same for all watchers that get
      * this event in one delivery. */
     struct str *encoded;
@@ -41,7 +41,7 @@ struct watch_events {
     size_t count;
 };
 struct watch_response {
-    struct coord_header header;
+    struct keyspace_header header;
     int64_t watch_id;
     bool created;
     bool canceled;
@@ -70,7 +70,7 @@ struct watch_hub {
 };
 /* Notes the changes that the view has and the hub has not seen, and wakes their streams. It takes a
  * limited number at once. */
-status watch_hub_advance(struct watch_hub *hub, struct coord_context *context, bool *out_more);
+status watch_hub_advance(struct watch_hub *hub, struct keyspace_context *context, bool *out_more);
 
 struct watch_stream;
 struct watch_stream_ops {
@@ -102,7 +102,7 @@ void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,
 void watch_stream_close(struct watch_stream *stream);
 
 /* Sends the answer, which may be a refusal. Afterwards the hub must be advanced with a new view. */
-status watch_create(struct watch_stream *stream, struct coord_context *context,
+status watch_create(struct watch_stream *stream, struct keyspace_context *context,
                     const struct watch_create *request);
 /* An unknown id gets no answer. */
 void watch_cancel(struct watch_stream *stream, int64_t id);
@@ -112,7 +112,7 @@ bool watch_collect(struct watch_stream *stream);
 /* Sends events while the client has room, for a limited time, and then the progress if it was
  * asked for. A collection must come first, also after a creation, and the view must have been
  * opened after it. */
-status watch_deliver(struct watch_stream *stream, struct coord_context *context);
+status watch_deliver(struct watch_stream *stream, struct keyspace_context *context);
 /* Whether events are left to deliver. */
 static inline bool watch_is_behind(const struct watch_stream *stream)
 {

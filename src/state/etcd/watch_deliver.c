@@ -20,9 +20,9 @@ enum {
 };
 
 struct item {
-    struct coord_change change;
+    struct keyspace_change change;
     enum { BEFORE_UNREAD, BEFORE_FOUND, BEFORE_GONE } before_state;
-    struct coord_kv before;
+    struct keyspace_kv before;
     struct str encoded[2]; /* without and with the version before */
 };
 
@@ -37,8 +37,8 @@ struct wish {
 
 struct delivery {
     struct watch_stream *stream;
-    struct coord_context *context;
-    struct coord_revisions state;
+    struct keyspace_context *context;
+    struct keyspace_revisions state;
     struct watch_interval window; /* it has all changes of these revisions */
     struct buf items;
     struct buf events; /* of the last response */
@@ -68,7 +68,7 @@ static status read_more(struct delivery *delivery, struct kv_cursor *cursor, int
             return OK;
         buf_append(&delivery->items, &item, sizeof(item));
         if (delivery->items.failed != STATUS_OK)
-            return coord__no_memory(delivery->context);
+            return keyspace__no_memory(delivery->context);
         delivery->work += WORK_OF_ROW;
     }
 }
@@ -110,7 +110,7 @@ static size_t first_at(const struct item *items, size_t count, int64_t revision)
 
 static size_t size_of(const struct watch_event *event)
 {
-    const struct coord_kv *before = event->prev_kv;
+    const struct keyspace_kv *before = event->prev_kv;
     return EVENT_BYTES + event->kv.key.size + event->kv.value.size +
            (before == NULL ? 0 : EVENT_BYTES + before->key.size + before->value.size);
 }
@@ -118,9 +118,9 @@ static size_t size_of(const struct watch_event *event)
 static status add_event(struct delivery *delivery, const struct watcher *watcher, struct item *item,
                         size_t *bytes)
 {
-    const struct coord_change *change = &item->change;
-    struct watch_event event = {.type = change->kind == COORD_CHANGE_PUT ? WATCH_PUT : WATCH_DELETE,
-                                .kv = change->kv};
+    const struct keyspace_change *change = &item->change;
+    struct watch_event event = {
+        .type = change->kind == KEYSPACE_CHANGE_PUT ? WATCH_PUT : WATCH_DELETE, .kv = change->kv};
     if ((watcher->filters >> event.type & 1) != 0)
         return OK;
     bool wants_before = watcher->wants_previous && change->before_revision != 0 &&
@@ -135,7 +135,7 @@ static status add_event(struct delivery *delivery, const struct watcher *watcher
     event.encoded = &item->encoded[event.prev_kv != NULL];
     *bytes += size_of(&event);
     buf_append(&delivery->events, &event, sizeof(event));
-    return delivery->events.failed == STATUS_OK ? OK : coord__no_memory(delivery->context);
+    return delivery->events.failed == STATUS_OK ? OK : keyspace__no_memory(delivery->context);
 }
 
 static bool is_same(const struct wish *a, const struct wish *b)
@@ -167,7 +167,7 @@ static status take_events(struct delivery *delivery, struct watcher *watcher)
     delivery->encoded = (struct str){NULL, 0};
     buf_clear(&delivery->events);
     for (size_t i = first_at(items, count, watcher->unread.first); i < count; i++) {
-        const struct coord_kv *kv = &items[i].change.kv;
+        const struct keyspace_kv *kv = &items[i].change.kv;
         if (bytes >= RESPONSE_BYTES && kv->sub == 0 && kv->mod_revision <= last)
             last = kv->mod_revision - 1;
         if (kv->mod_revision > last)
@@ -195,7 +195,7 @@ static void send_events(struct delivery *delivery, struct watcher *watcher)
             if (bytes >= WATCH_FRAGMENT_BYTES)
                 break;
         }
-        count = COORD_BUG == 304 ? 1 : count;
+        count = KEYSPACE_BUG == 304 ? 1 : count;
         response.events = (struct watch_events){all.items, count};
         response.fragment = count < all.count;
         response.encoded =
@@ -215,7 +215,7 @@ static bool may_read(const struct watcher *watcher)
 
 static status serve(struct delivery *delivery, struct watcher *watcher)
 {
-    const struct coord_revisions *state = &delivery->state;
+    const struct keyspace_revisions *state = &delivery->state;
     delivery->work += WORK_OF_ROW;
     if (watcher->unread.first < state->kept) {
         int64_t oldest = state->compacted > state->kept ? state->compacted : state->kept;
@@ -237,10 +237,10 @@ static status serve(struct delivery *delivery, struct watcher *watcher)
     return OK;
 }
 
-status watch_deliver(struct watch_stream *stream, struct coord_context *context)
+status watch_deliver(struct watch_stream *stream, struct keyspace_context *context)
 {
     struct delivery delivery = {.stream = stream, .context = context, .window = {0, -1}};
-    TRY(coord_revisions(context->view, context->diag, &delivery.state));
+    TRY(keyspace_revisions(context->view, context->diag, &delivery.state));
     if (delivery.state.newest < stream->covered)
         return FAIL(context->diag, UNAVAILABLE, "the state is older than the position of a watch");
     buf_init(&delivery.items, context->arena, SIZE_MAX);

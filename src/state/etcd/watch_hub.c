@@ -198,7 +198,7 @@ static void hit(struct hits *hits, struct watch_span *span, struct watch_interva
     span->hit.last = revisions.last;
 }
 
-static void hit_key(struct hits *hits, struct watch_span *span, const struct coord_kv *kv)
+static void hit_key(struct hits *hits, struct watch_span *span, const struct keyspace_kv *kv)
 {
     for (; span != NULL; span = span->children[1]) {
         struct str furthest = span->furthest->end;
@@ -234,11 +234,11 @@ static void note_all(const struct hits *hits, int64_t position)
     }
 }
 
-static status read_changes(struct watch_hub *hub, struct coord_context *context,
+static status read_changes(struct watch_hub *hub, struct keyspace_context *context,
                            struct kv_cursor *cursor, int64_t newest, struct hits *hits)
 {
     for (uint32_t rows = 0;; rows++) {
-        struct coord_change change;
+        struct keyspace_change change;
         bool found = false;
         TRY(rows__changes_next(context, cursor, &change, &found));
         hub->position = found ? change.kv.mod_revision - 1 : newest;
@@ -248,12 +248,12 @@ static status read_changes(struct watch_hub *hub, struct coord_context *context,
     }
 }
 
-static status advance(struct watch_hub *hub, struct coord_context *context,
-                      const struct coord_revisions *state, struct hits *hits)
+static status advance(struct watch_hub *hub, struct keyspace_context *context,
+                      const struct keyspace_revisions *state, struct hits *hits)
 {
     struct kv_cursor *cursor = NULL;
     if (hub->position + 1 < state->kept) { /* any watcher may have missed a change */
-        if (COORD_BUG != 305)
+        if (KEYSPACE_BUG != 305)
             hit_all(hits, hub->root, (struct watch_interval){hub->position + 1, state->kept - 1});
         hub->position = state->kept - 1;
     }
@@ -265,11 +265,11 @@ static status advance(struct watch_hub *hub, struct coord_context *context,
     return result;
 }
 
-status watch_hub_advance(struct watch_hub *hub, struct coord_context *context, bool *out_more)
+status watch_hub_advance(struct watch_hub *hub, struct keyspace_context *context, bool *out_more)
 {
-    struct coord_revisions state;
+    struct keyspace_revisions state;
     struct hits hits = {NULL, &hits.first};
-    TRY(coord_revisions(context->view, context->diag, &state));
+    TRY(keyspace_revisions(context->view, context->diag, &state));
     hub__lock(hub, true);
     status result = advance(hub, context, &state, &hits);
     note_all(&hits, hub->position);

@@ -8,7 +8,7 @@
  *     `unread.last` and stream->covered.
  * W3  Its events after stream->covered, up to the hub's position, lie within `note`.
  */
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 #include "state/etcd/watch.h"
 
 struct watch_interval { /* of revisions; both belong to it */

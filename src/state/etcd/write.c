@@ -5,45 +5,45 @@
  * A put of a new key writes two small rows and the counters (E k, E r, E c). A put that replaces a
  * version writes a third small row (E h). No value is ever written again.
  */
-#include "state/etcd/coord_internal.h"
+#include "state/etcd/keyspace_internal.h"
 
 /* Moves the live version to the past and begins the change that replaces it. */
-static status retire(struct coord_space *space, const struct coord_kv *before, struct str live_row,
-                     struct coord_change *change)
+static status retire(struct keyspace_space *space, const struct keyspace_kv *before,
+                     struct str live_row, struct keyspace_change *change)
 {
     change->before_revision = before->mod_revision;
     change->before_sub = before->sub;
     return rows__past_put(space->context, before, live_row, space->revision + 1);
 }
 
-static status previous(struct coord_space *space, const struct coord_kv *before,
-                       struct coord_kv **out)
+static status previous(struct keyspace_space *space, const struct keyspace_kv *before,
+                       struct keyspace_kv **out)
 {
-    struct coord_kv *kv = ARENA_NEW(space->context->arena, struct coord_kv);
+    struct keyspace_kv *kv = ARENA_NEW(space->context->arena, struct keyspace_kv);
     if (kv == NULL)
-        return coord__no_memory(space->context);
+        return keyspace__no_memory(space->context);
     *kv = *before;
     TRY(rows__value_get(space->context, kv));
     *out = kv;
     return OK;
 }
 
-status write__check_put(struct coord_space *space, const struct coord_put *request)
+status write__check_put(struct keyspace_space *space, const struct keyspace_put *request)
 {
-    struct coord_kv before;
+    struct keyspace_kv before;
     struct str row;
     bool found = true;
     if (request->lease != 0)
         TRY(lease__check(space->context, request->lease));
     if (request->ignore_value || request->ignore_lease)
         TRY(rows__live_get(space->context, request->key, &before, &row, &found));
-    return found ? OK : coord__refuse(space->context, COORD_ERROR_KEY_NOT_FOUND);
+    return found ? OK : keyspace__refuse(space->context, KEYSPACE_ERROR_KEY_NOT_FOUND);
 }
 
-static status put_rows(struct coord_space *space, const struct coord_kv *before, struct str row,
-                       bool existed, struct coord_kv *kv)
+static status put_rows(struct keyspace_space *space, const struct keyspace_kv *before,
+                       struct str row, bool existed, struct keyspace_kv *kv)
 {
-    struct coord_change change = {.kind = COORD_CHANGE_PUT};
+    struct keyspace_change change = {.kind = KEYSPACE_CHANGE_PUT};
     kv->mod_revision = space->revision + 1;
     kv->sub = space->changes;
     kv->create_revision = existed ? before->create_revision : kv->mod_revision;
@@ -58,19 +58,19 @@ static status put_rows(struct coord_space *space, const struct coord_kv *before,
     return OK;
 }
 
-status write__put(struct coord_space *space, const struct coord_put *request,
-                  struct coord_put_response *out)
+status write__put(struct keyspace_space *space, const struct keyspace_put *request,
+                  struct keyspace_put_response *out)
 {
-    struct coord_context *context = space->context;
-    struct coord_kv before;
+    struct keyspace_context *context = space->context;
+    struct keyspace_kv before;
     struct str row;
     bool existed = false;
-    struct coord_put_response made = {.header = {.revision = space->revision + 1}};
+    struct keyspace_put_response made = {.header = {.revision = space->revision + 1}};
     TRY(write__check_put(space, request));
     TRY(rows__live_get(context, request->key, &before, &row, &existed));
-    struct coord_kv kv = {.key = request->key, .value = request->value, .lease = request->lease};
+    struct keyspace_kv kv = {.key = request->key, .value = request->value, .lease = request->lease};
     if ((request->prev_kv || request->ignore_value) && existed) {
-        struct coord_kv *prev = NULL;
+        struct keyspace_kv *prev = NULL;
         TRY(previous(space, &before, &prev));
         if (request->ignore_value)
             kv.value = prev->value;
@@ -83,18 +83,18 @@ status write__put(struct coord_space *space, const struct coord_put *request,
     return OK;
 }
 
-status write__delete_key(struct coord_space *space, struct str name)
+status write__delete_key(struct keyspace_space *space, struct str name)
 {
-    struct coord_context *context = space->context;
+    struct keyspace_context *context = space->context;
     struct key key = key_etcd_live(name);
-    struct coord_kv before;
+    struct keyspace_kv before;
     struct str row;
     bool found = false;
     TRY(rows__live_get(context, name, &before, &row, &found));
     if (!found)
         return rows__corrupt(context, "a key is missing");
-    struct coord_change change = {
-        .kind = COORD_CHANGE_DELETE,
+    struct keyspace_change change = {
+        .kind = KEYSPACE_CHANGE_DELETE,
         .kv = {.key = name, .mod_revision = space->revision + 1, .sub = space->changes}};
     TRY(retire(space, &before, row, &change));
     TRY(rows__change_put(context, &change));
@@ -104,13 +104,13 @@ status write__delete_key(struct coord_space *space, struct str name)
     return OK;
 }
 
-status write__delete(struct coord_space *space, const struct coord_delete *request,
-                     struct coord_delete_response *out)
+status write__delete(struct keyspace_space *space, const struct keyspace_delete *request,
+                     struct keyspace_delete_response *out)
 {
     const struct range_ask ask = {
         .key = request->key, .range_end = request->range_end, .keep = SIZE_MAX};
-    struct coord_delete_response made = {0};
-    struct coord_kvs found;
+    struct keyspace_delete_response made = {0};
+    struct keyspace_kvs found;
     TRY(range__collect(space->context, &ask, &found, &made.deleted));
     for (size_t i = 0; request->prev_kv && i < found.count; i++)
         TRY(rows__value_get(space->context, &found.items[i]));

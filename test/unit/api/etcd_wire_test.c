@@ -52,7 +52,7 @@ static void assert_bytes(struct str actual, struct str expected)
 static void test_put(void **state)
 {
     const struct str bytes = BYTES("\x0a\x01k\x12\x02vv\x18\xac\x02\x20\x01");
-    struct coord_put put;
+    struct keyspace_put put;
     assert_true(decodes(*state, &etcd_put_request, bytes, &put));
     assert_true(str_is(put.key, "k") && str_is(put.value, "vv"));
     assert_int_equal(put.lease, 300);
@@ -62,7 +62,7 @@ static void test_put(void **state)
 
 static void test_defaults_are_left_out(void **state)
 {
-    struct coord_put put;
+    struct keyspace_put put;
     assert_true(decodes(*state, &etcd_put_request, BYTES(""), &put));
     assert_int_equal(put.key.size, 0);
     assert_int_equal(wire_size(&etcd_put_request, &put), 0);
@@ -73,11 +73,11 @@ static void test_defaults_are_left_out(void **state)
 static void test_negative_numbers_take_ten_bytes(void **state)
 {
     const struct str bytes = BYTES("\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01");
-    struct coord_compact compact;
+    struct keyspace_compact compact;
     assert_true(decodes(*state, &etcd_compact_request, bytes, &compact));
     assert_int_equal(compact.revision, -1);
     assert_bytes(encoded(*state, &etcd_compact_request, &compact), bytes);
-    struct coord_range range;
+    struct keyspace_range range;
     const struct str order = BYTES("\x28\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01");
     assert_true(decodes(*state, &etcd_range_request, order, &range));
     assert_int_equal(range.sort_order, -2);
@@ -87,7 +87,7 @@ static void test_negative_numbers_take_ten_bytes(void **state)
 /* Unknown fields of every wire type, a group among them, around the one that is known. */
 static void test_unknown_fields_are_skipped(void **state)
 {
-    struct coord_compact compact;
+    struct keyspace_compact compact;
     const struct str bytes = BYTES("\x98\x06\x07"                             /* 99: varint */
                                    "\xa1\x06\1\2\3\4\5\6\7\x08"               /* 100: 64 bits */
                                    "\x08\x05"                                 /* revision 5 */
@@ -101,7 +101,7 @@ static void test_unknown_fields_are_skipped(void **state)
 
 static void test_last_one_wins(void **state)
 {
-    struct coord_put put;
+    struct keyspace_put put;
     assert_true(decodes(*state, &etcd_put_request,
                         BYTES("\x0a\x01"
                               "a\x20\x01\x0a\x01"
@@ -120,16 +120,16 @@ static void test_transaction(void **state)
                                    "\x12\x08\x12\x06\x0a\x01k\x12\x01v"
                                    "\x12\x05\x0a\x03\x0a\x01k"
                                    "\x1a\x02\x22\x00");
-    struct coord_txn txn;
+    struct keyspace_txn txn;
     assert_true(decodes(*state, &etcd_txn_request, bytes, &txn));
     assert_int_equal(txn.compare.count, 1);
-    assert_int_equal(txn.compare.items[0].target, COORD_COMPARE_MOD);
-    assert_int_equal(txn.compare.items[0].given, 1 + COORD_COMPARE_MOD);
+    assert_int_equal(txn.compare.items[0].target, KEYSPACE_COMPARE_MOD);
+    assert_int_equal(txn.compare.items[0].given, 1 + KEYSPACE_COMPARE_MOD);
     assert_int_equal(txn.success.count, 2);
-    assert_int_equal(txn.success.items[0].kind, COORD_PUT);
+    assert_int_equal(txn.success.items[0].kind, KEYSPACE_PUT);
     assert_true(str_is(txn.success.items[0].put.value, "v"));
-    assert_int_equal(txn.success.items[1].kind, COORD_RANGE);
-    assert_int_equal(txn.failure.items[0].kind, COORD_TXN);
+    assert_int_equal(txn.success.items[1].kind, KEYSPACE_RANGE);
+    assert_int_equal(txn.failure.items[0].kind, KEYSPACE_TXN);
     assert_bytes(encoded(*state, &etcd_txn_request, &txn), bytes);
 }
 
@@ -137,12 +137,12 @@ static void test_transaction(void **state)
  * again is merged. */
 static void test_oneof(void **state)
 {
-    struct coord_txn txn;
+    struct keyspace_txn txn;
     assert_true(decodes(*state, &etcd_txn_request,
                         BYTES("\x12\x0f\x12\x08\x0a\x01k\x12\x03"
                               "abc\x0a\x03\x0a\x01r"),
                         &txn));
-    assert_int_equal(txn.success.items[0].kind, COORD_RANGE);
+    assert_int_equal(txn.success.items[0].kind, KEYSPACE_RANGE);
     assert_true(str_is(txn.success.items[0].range.key, "r"));
     assert_int_equal(txn.success.items[0].range.range_end.size, 0);
     assert_true(decodes(*state, &etcd_txn_request,
@@ -156,7 +156,7 @@ static void test_oneof(void **state)
                               "ab\x22\x06\x0a\x04\x1a\x02"
                               "cd"),
                         &txn));
-    const struct coord_txn *inner = &txn.success.items[0].txn;
+    const struct keyspace_txn *inner = &txn.success.items[0].txn;
     assert_int_equal(inner->compare.count, 2);
     assert_true(str_is(inner->compare.items[0].key, "ab"));
     assert_true(str_is(inner->compare.items[1].key, "cd"));
@@ -164,21 +164,21 @@ static void test_oneof(void **state)
 
 static void test_responses(void **state)
 {
-    struct coord_kv kv = {
+    struct keyspace_kv kv = {
         .key = STR("k"), .value = STR("v"), .create_revision = 2, .mod_revision = 3, .version = 2};
-    struct coord_range_response range = {
+    struct keyspace_range_response range = {
         .header = {.cluster_id = 1, .revision = 3}, .kvs = {&kv, 1}, .count = 1};
     assert_bytes(encoded(*state, &etcd_range_response, &range),
                  BYTES("\x0a\x04\x08\x01\x18\x03"
                        "\x12\x0c\x0a\x01k\x10\x02\x18\x03\x20\x02\x2a\x01v"
                        "\x20\x01"));
-    struct coord_put_response put = {.prev_kv = &kv};
+    struct keyspace_put_response put = {.prev_kv = &kv};
     assert_bytes(encoded(*state, &etcd_put_response, &put),
                  BYTES("\x0a\x00\x12\x0c\x0a\x01k\x10\x02\x18\x03\x20\x02\x2a\x01v"));
     struct str keys[] = {STR("a"), STR("")};
     const struct etcd_method *time =
         etcd_method_find(STR("/etcdserverpb.Lease/LeaseTimeToLive"), NULL);
-    struct coord_lease_response lease = {.id = 5, .keys = {keys, 2}};
+    struct keyspace_lease_response lease = {.id = 5, .keys = {keys, 2}};
     assert_bytes(encoded(*state, time->response, &lease), BYTES("\x0a\x00\x10\x05\x2a\x01"
                                                                 "a\x2a\x00"));
 }
@@ -198,7 +198,7 @@ static void test_malformed(void **state)
         BYTES("\x80\x80\x80\x80\x10\x00"), /* a number beyond 2^29 */
     };
     for (size_t i = 0; i < COUNTOF(cases); i++) {
-        struct coord_put put;
+        struct keyspace_put put;
         assert_false(decodes(*state, &etcd_put_request, cases[i], &put));
     }
 }
@@ -216,7 +216,7 @@ static void test_nesting_is_limited(void **state)
             *--start = (char)(unsigned char)((size & 0x7f) | (size >= 128 ? 0x80 : 0));
             *--start = level == 0 ? 0x22 : 0x12;
         }
-        struct coord_txn txn;
+        struct keyspace_txn txn;
         struct str nested = {start, (size_t)(bytes + sizeof(bytes) - start)};
         bool allowed = decodes(*state, &etcd_txn_request, nested, &txn);
         assert_int_equal(allowed, 2 * depth <= WIRE_DEPTH_MAX);
@@ -231,7 +231,7 @@ static void test_out_of_memory(void **state)
     (void)state;
     const struct str bytes = BYTES("\x0a\x07\x10\x02\x1a\x01k\x30\x00"
                                    "\x12\x08\x12\x06\x0a\x01k\x12\x01v");
-    struct coord_txn txn;
+    struct keyspace_txn txn;
     bool done = false;
     for (uint64_t at = 1; !done; at++) {
         struct failing_allocator failing;

@@ -191,16 +191,16 @@ static void a_refusal_leaves_its_record(void **state)
 
 static status apply_keys(struct command *command, struct command_context *context)
 {
-    struct coord_response response;
-    return coord_mutate(&context->coord, command->user, &response);
+    struct keyspace_response response;
+    return keyspace_mutate(&context->keyspace, command->user, &response);
 }
 
 /* Puts or deletes the only contender of the lock "l". The first put has revision 2. */
 static void set_holder(struct scene *scene, bool holds)
 {
     static const struct command_operation keys = {"KEYS", apply_keys};
-    struct coord_request put = {.kind = COORD_PUT, .put.key = STR("l/1")};
-    struct coord_request remove = {.kind = COORD_DELETE, .remove.key = STR("l/1")};
+    struct keyspace_request put = {.kind = KEYSPACE_PUT, .put.key = STR("l/1")};
+    struct keyspace_request remove = {.kind = KEYSPACE_DELETE, .remove.key = STR("l/1")};
     struct command command = {.operation = &keys, .user = holds ? &put : &remove};
     assert_true(is_ok(evaluate(scene, &command)));
 }

@@ -4,7 +4,7 @@
  */
 #include "state/etcd/contest.h"
 
-#include "coord_fixture.h"
+#include "keyspace_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 struct rig {
-    struct coord_fixture fixture;
+    struct keyspace_fixture fixture;
     struct contender contenders[3];
 };
 
@@ -22,7 +22,7 @@ static int set_up(void **state)
     struct rig *rig = *state = test_malloc(sizeof(*rig));
     fixture_open(&rig->fixture);
     for (size_t i = 0; i < COUNTOF(leases); i++) {
-        struct coord_request grant = {COORD_LEASE_GRANT, .lease = {leases[i], 10}};
+        struct keyspace_request grant = {KEYSPACE_LEASE_GRANT, .lease = {leases[i], 10}};
         assert_string_equal(fixture_text(&rig->fixture, &grant), "rev 1");
         assert_true(contender_init(&rig->contenders[i], STR("m"), leases[i], &rig->fixture.arena));
     }
@@ -44,14 +44,14 @@ static const char *take(struct rig *rig, size_t who, enum step step)
     static const char *const states[] = {"holds", "waits for ", "returned", "lost"};
     struct contender *contender = &rig->contenders[who];
     struct contest_txn txn;
-    struct coord_response answer;
+    struct keyspace_response answer;
     if (step == ENTER)
         contest_enter(contender, STR("v"), &txn);
     else if (step == LOOK)
         contest_look(contender, &txn);
     else
         contest_change(contender, NULL, &txn);
-    struct coord_request request = {COORD_TXN, .txn = txn.txn};
+    struct keyspace_request request = {KEYSPACE_TXN, .txn = txn.txn};
     assert_true(is_ok(fixture_run(&rig->fixture, &request, &answer)));
     if (step == LEAVE)
         return answer.txn.succeeded ? "left" : "lost";
@@ -65,7 +65,7 @@ static const char *take(struct rig *rig, size_t who, enum step step)
 static void test_each_waits_for_its_neighbour(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request holder = {COORD_RANGE, .range = contest_holder(&rig->contenders[2])};
+    struct keyspace_request holder = {KEYSPACE_RANGE, .range = contest_holder(&rig->contenders[2])};
     assert_string_equal(take(rig, 0, ENTER), "holds @2");
     assert_string_equal(take(rig, 1, ENTER), "waits for m/ff @3");
     assert_string_equal(take(rig, 2, ENTER), "waits for m/-1a @4");

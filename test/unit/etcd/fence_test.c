@@ -4,7 +4,7 @@
  */
 #include "state/etcd/fence.h"
 
-#include "coord_fixture.h"
+#include "keyspace_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +13,7 @@
 
 static int setup(void **state)
 {
-    static struct coord_fixture fixture; /* one at a time */
+    static struct keyspace_fixture fixture; /* one at a time */
     fixture_open(&fixture);
     *state = &fixture;
     return 0;
@@ -25,20 +25,20 @@ static int teardown(void **state)
     return 0;
 }
 
-static void run(struct coord_fixture *fixture, struct coord_request request)
+static void run(struct keyspace_fixture *fixture, struct keyspace_request request)
 {
-    struct coord_response response;
+    struct keyspace_response response;
     assert_true(is_ok(fixture_run(fixture, &request, &response)));
 }
 
-static int32_t checked(struct coord_fixture *fixture, const char *text)
+static int32_t checked(struct keyspace_fixture *fixture, const char *text)
 {
-    struct coord_fence fence;
+    struct keyspace_fence fence;
     struct kv_snapshot *snapshot = NULL;
-    assert_true(is_ok(coord_fence_parse(str_from(text), NULL, &fence)));
+    assert_true(is_ok(keyspace_fence_parse(str_from(text), NULL, &fence)));
     assert_true(is_ok(kv_store_snapshot(fixture->store, NULL, &snapshot)));
-    struct coord_context context = {.view = &snapshot->reader, .arena = &fixture->arena};
-    status result = coord_fence_check(&context, &fence);
+    struct keyspace_context context = {.view = &snapshot->reader, .arena = &fixture->arena};
+    status result = keyspace_fence_check(&context, &fence);
     kv_snapshot_close(snapshot);
     return result.code;
 }
@@ -61,17 +61,18 @@ static void texts(void **state)
                                       "\xc3:1",
                                       "l/123456789012345678@1",
                                       "l:9223372036854775808"};
-    struct coord_fixture *fixture = *state;
-    struct coord_fence fence;
+    struct keyspace_fixture *fixture = *state;
+    struct keyspace_fence fence;
     for (size_t i = 0; i < COUNTOF(bad); i++)
-        assert_int_equal(coord_fence_parse(str_from(bad[i]), NULL, &fence).code, STATUS_INVALID);
-    assert_true(is_ok(coord_fence_parse(STR("/a@b:c:7"), NULL, &fence)));
+        assert_int_equal(keyspace_fence_parse(str_from(bad[i]), NULL, &fence).code, STATUS_INVALID);
+    assert_true(is_ok(keyspace_fence_parse(STR("/a@b:c:7"), NULL, &fence)));
     assert_true(str_is(fence.lock, "/a@b:c") && fence.key.size == 0 && fence.revision == 7);
-    assert_true(is_ok(coord_fence_parse(STR("/a:b/1f@7"), NULL, &fence)));
+    assert_true(is_ok(keyspace_fence_parse(STR("/a:b/1f@7"), NULL, &fence)));
     assert_true(str_is(fence.lock, "/a:b") && str_is(fence.key, "/a:b/1f"));
-    for (int size = COORD_LOCK_NAME_MAX; size <= COORD_LOCK_NAME_MAX + 1; size++) {
+    for (int size = KEYSPACE_LOCK_NAME_MAX; size <= KEYSPACE_LOCK_NAME_MAX + 1; size++) {
         struct str text = arena_printf(&fixture->arena, "%0*d:1", size, 0);
-        assert_true(is_ok(coord_fence_parse(text, NULL, &fence)) == (size == COORD_LOCK_NAME_MAX));
+        assert_true(is_ok(keyspace_fence_parse(text, NULL, &fence)) ==
+                    (size == KEYSPACE_LOCK_NAME_MAX));
     }
 }
 
@@ -114,7 +115,7 @@ static void a_key_and_a_later_revision(void **state)
 
 static void a_long_key_is_a_contender(void **state)
 {
-    struct coord_fixture *fixture = *state;
+    struct keyspace_fixture *fixture = *state;
     const char *contender = arena_printf(&fixture->arena, "l/%0600d", 0).data;
     run(fixture, put_of(arena_printf(&fixture->arena, "l%0600d", 0).data, ""));
     run(fixture, put_of(contender, "")); /* 3 */
@@ -128,12 +129,13 @@ static void a_long_key_is_a_contender(void **state)
 static void contenders_have_a_limit(void **state)
 {
     enum { AT_ONCE = 100 };
-    struct coord_fixture *fixture = *state;
-    struct coord_request puts[AT_ONCE];
-    for (int made = 0; made < COORD_FENCE_CONTENDERS_MAX;) {
+    struct keyspace_fixture *fixture = *state;
+    struct keyspace_request puts[AT_ONCE];
+    for (int made = 0; made < KEYSPACE_FENCE_CONTENDERS_MAX;) {
         for (int i = 0; i < AT_ONCE; i++)
             puts[i] = put_of(arena_printf(&fixture->arena, "l/%05d", made++).data, "");
-        run(fixture, (struct coord_request){.kind = COORD_TXN, .txn.success = {puts, AT_ONCE}});
+        run(fixture,
+            (struct keyspace_request){.kind = KEYSPACE_TXN, .txn.success = {puts, AT_ONCE}});
     }
     HOLDS("l:2");
     run(fixture, put_of("l/z", ""));

@@ -8,7 +8,7 @@
  * that just fit.
  */
 #include "base/prng.h"
-#include "coord_fixture.h"
+#include "keyspace_fixture.h"
 #include "state/kv/keys.h"
 
 #include <setjmp.h>
@@ -104,10 +104,11 @@ static void random_range(struct prng *prng, struct str *from, struct str *to)
     *to = which == 0 ? STR("") : which == 1 ? STR("\0") : names[prng_below(prng, NAMES)];
 }
 
-static void check_range(struct coord_fixture *fixture, const struct model *model, struct prng *prng)
+static void check_range(struct keyspace_fixture *fixture, const struct model *model,
+                        struct prng *prng)
 {
-    struct coord_request request = {.kind = COORD_RANGE};
-    struct coord_response response;
+    struct keyspace_request request = {.kind = KEYSPACE_RANGE};
+    struct keyspace_response response;
     int64_t revision = (int64_t)prng_below(prng, (uint64_t)model->newest + 2);
     random_range(prng, &request.range.key, &request.range.range_end);
     request.range.revision = revision;
@@ -116,8 +117,8 @@ static void check_range(struct coord_fixture *fixture, const struct model *model
     request.range.min_create_revision = prng_below(prng, 8) == 0 ? model->newest - 10 : 0;
     status result = fixture_run(fixture, &request, &response);
     if (revision > model->newest || (revision > 0 && revision < model->compacted)) {
-        assert_int_equal(fixture->error, revision > model->newest ? COORD_ERROR_FUTURE_REVISION
-                                                                  : COORD_ERROR_COMPACTED);
+        assert_int_equal(fixture->error, revision > model->newest ? KEYSPACE_ERROR_FUTURE_REVISION
+                                                                  : KEYSPACE_ERROR_COMPACTED);
         return;
     }
     assert_true(is_ok(result));
@@ -136,7 +137,7 @@ static void check_range(struct coord_fixture *fixture, const struct model *model
         if (more)
             continue;
         assert_true(count < response.range.kvs.count);
-        const struct coord_kv *kv = &response.range.kvs.items[count++];
+        const struct keyspace_kv *kv = &response.range.kvs.items[count++];
         assert_true(str_eq(kv->key, names[i]));
         assert_true(str_eq(kv->value, value_of(&fixture->arena, state[i].value)));
         assert_int_equal(kv->create_revision, state[i].create);
@@ -148,23 +149,24 @@ static void check_range(struct coord_fixture *fixture, const struct model *model
     assert_int_equal(response.range.more, more);
 }
 
-static void random_put(struct coord_fixture *fixture, struct model *model, struct prng *prng)
+static void random_put(struct keyspace_fixture *fixture, struct model *model, struct prng *prng)
 {
     size_t name = (size_t)prng_below(prng, NAMES);
     uint32_t value = (uint32_t)prng_below(prng, 1000);
-    struct coord_request request = {
-        .kind = COORD_PUT, .put = {.key = names[name], .value = value_of(&fixture->arena, value)}};
-    struct coord_response response;
+    struct keyspace_request request = {
+        .kind = KEYSPACE_PUT,
+        .put = {.key = names[name], .value = value_of(&fixture->arena, value)}};
+    struct keyspace_response response;
     assert_true(is_ok(fixture_run(fixture, &request, &response)));
     struct model_kv *state = next_revision(model);
     model_put(state, model->newest, name, value);
     assert_int_equal(response.put.header.revision, model->newest);
 }
 
-static void random_delete(struct coord_fixture *fixture, struct model *model, struct prng *prng)
+static void random_delete(struct keyspace_fixture *fixture, struct model *model, struct prng *prng)
 {
-    struct coord_request request = {.kind = COORD_DELETE};
-    struct coord_response response;
+    struct keyspace_request request = {.kind = KEYSPACE_DELETE};
+    struct keyspace_response response;
     random_range(prng, &request.remove.key, &request.remove.range_end);
     assert_true(is_ok(fixture_run(fixture, &request, &response)));
     const struct model_kv *state = model->at[model->newest];
@@ -181,14 +183,14 @@ static void random_delete(struct coord_fixture *fixture, struct model *model, st
             after[i] = (struct model_kv){0};
 }
 
-static void random_txn(struct coord_fixture *fixture, struct model *model, struct prng *prng)
+static void random_txn(struct keyspace_fixture *fixture, struct model *model, struct prng *prng)
 {
     size_t first = (size_t)prng_below(prng, NAMES - 1);
-    struct coord_request ops[] = {
-        {.kind = COORD_PUT, .put = {.key = names[first], .value = STR("value 1")}},
-        {.kind = COORD_DELETE, .remove = {.key = names[first + 1]}}};
-    struct coord_request request = {.kind = COORD_TXN, .txn = {.success = {ops, 2}}};
-    struct coord_response response;
+    struct keyspace_request ops[] = {
+        {.kind = KEYSPACE_PUT, .put = {.key = names[first], .value = STR("value 1")}},
+        {.kind = KEYSPACE_DELETE, .remove = {.key = names[first + 1]}}};
+    struct keyspace_request request = {.kind = KEYSPACE_TXN, .txn = {.success = {ops, 2}}};
+    struct keyspace_response response;
     assert_true(is_ok(fixture_run(fixture, &request, &response)));
     struct model_kv *state = next_revision(model);
     model_put(state, model->newest, first, 1);
@@ -196,10 +198,10 @@ static void random_txn(struct coord_fixture *fixture, struct model *model, struc
     assert_int_equal(response.txn.header.revision, model->newest);
 }
 
-static void random_compact(struct coord_fixture *fixture, struct model *model, struct prng *prng)
+static void random_compact(struct keyspace_fixture *fixture, struct model *model, struct prng *prng)
 {
-    struct coord_request request = {.kind = COORD_COMPACT};
-    struct coord_response response;
+    struct keyspace_request request = {.kind = KEYSPACE_COMPACT};
+    struct keyspace_response response;
     request.compact.revision = (int64_t)prng_below(prng, (uint64_t)model->newest + 1);
     bool allowed = request.compact.revision > model->compacted;
     assert_int_equal(is_ok(fixture_run(fixture, &request, &response)), allowed);
@@ -211,10 +213,10 @@ static void random_compact(struct coord_fixture *fixture, struct model *model, s
 
 /* After the newest revision is compacted only what is live is left, if that revision is a
  * put: its own changes stay (C4). */
-static void check_nothing_is_left(struct coord_fixture *fixture, struct model *model)
+static void check_nothing_is_left(struct keyspace_fixture *fixture, struct model *model)
 {
-    struct coord_request request = compact_of(model->newest);
-    struct coord_response response;
+    struct keyspace_request request = compact_of(model->newest);
+    struct keyspace_response response;
     uint64_t live = 0;
     if (model->compacted < model->newest)
         assert_true(is_ok(fixture_run(fixture, &request, &response)));
@@ -227,7 +229,7 @@ static void check_nothing_is_left(struct coord_fixture *fixture, struct model *m
 static void run_history(uint64_t seed)
 {
     static struct model model;
-    struct coord_fixture fixture;
+    struct keyspace_fixture fixture;
     struct prng prng;
     memset(&model, 0, sizeof(model));
     model.newest = 1;

@@ -2,8 +2,8 @@
 /*
  * kv_test.c - range, put, delete and compact by rule and text.
  */
-#include "coord_fixture.h"
 #include "failing_allocator.h"
+#include "keyspace_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@
 
 static int setup(void **state)
 {
-    static struct coord_fixture fixture; /* one at a time */
+    static struct keyspace_fixture fixture; /* one at a time */
     fixture_open(&fixture);
     *state = &fixture;
     return 0;
@@ -26,17 +26,17 @@ static int teardown(void **state)
 
 #define EXPECT(fixture, request, text) assert_string_equal(fixture_text(fixture, &(request)), text)
 
-static void put(struct coord_fixture *fixture, const char *key, const char *value)
+static void put(struct keyspace_fixture *fixture, const char *key, const char *value)
 {
-    struct coord_request request = put_of(key, value);
-    struct coord_response response;
+    struct keyspace_request request = put_of(key, value);
+    struct keyspace_response response;
     assert_true(is_ok(fixture_run(fixture, &request, &response)));
 }
 
 static void test_first_revision_is_two(void **state)
 {
-    struct coord_request get = get_of("a", NULL);
-    struct coord_request first = put_of("a", "1");
+    struct keyspace_request get = get_of("a", NULL);
+    struct keyspace_request first = put_of("a", "1");
     EXPECT(*state, get, "rev 1 count 0:");
     EXPECT(*state, first, "rev 2");
     EXPECT(*state, get, "rev 2 count 1: a=1@2,2,1");
@@ -46,9 +46,9 @@ static void test_first_revision_is_two(void **state)
 
 static void test_delete(void **state)
 {
-    struct coord_request none = delete_of("a", NULL);
-    struct coord_request all = delete_of("a", "+");
-    struct coord_request get = get_of("a", NULL);
+    struct keyspace_request none = delete_of("a", NULL);
+    struct keyspace_request all = delete_of("a", "+");
+    struct keyspace_request get = get_of("a", NULL);
     EXPECT(*state, none, "rev 1 deleted 0");
     put(*state, "a", "1");
     put(*state, "b", "2");
@@ -67,9 +67,9 @@ static void test_range_ends(void **state)
     put(*state, "b", "2");
     put(*state, "ba", "3");
     put(*state, "c", "4");
-    struct coord_request half_open = get_of("b", "c");
-    struct coord_request above = get_of("ba", "+");
-    struct coord_request reversed = get_of("c", "a");
+    struct keyspace_request half_open = get_of("b", "c");
+    struct keyspace_request above = get_of("ba", "+");
+    struct keyspace_request reversed = get_of("c", "a");
     EXPECT(*state, half_open, "rev 5 count 2: b=2@3,3,1 ba=3@4,4,1");
     EXPECT(*state, above, "rev 5 count 2: ba=3@4,4,1 c=4@5,5,1");
     EXPECT(*state, reversed, "rev 5 count 0:");
@@ -83,7 +83,7 @@ static void test_limit_and_count(void **state)
     put(*state, "a", "1");
     put(*state, "b", "2");
     put(*state, "c", "3");
-    struct coord_request get = get_of("a", "+");
+    struct keyspace_request get = get_of("a", "+");
     get.range.limit = 2;
     EXPECT(*state, get, "rev 4 count 3: a=1@2,2,1 b=2@3,3,1 more");
     get.range.limit = 3;
@@ -102,15 +102,15 @@ static void test_sort(void **state)
     put(*state, "b", "1");
     put(*state, "c", "3");
     put(*state, "a", "2");
-    struct coord_request get = get_of("a", "+");
-    get.range.sort_order = COORD_SORT_DESCEND;
+    struct keyspace_request get = get_of("a", "+");
+    get.range.sort_order = KEYSPACE_SORT_DESCEND;
     EXPECT(*state, get, "rev 5 count 3: c=3@4,4,1 b=1@3,3,1 a=2@2,5,2");
-    get.range.sort_target = COORD_SORT_VALUE;
+    get.range.sort_target = KEYSPACE_SORT_VALUE;
     EXPECT(*state, get, "rev 5 count 3: c=3@4,4,1 a=2@2,5,2 b=1@3,3,1");
     get.range.keys_only = true;
     EXPECT(*state, get, "rev 5 count 3: c=@4,4,1 a=@2,5,2 b=@3,3,1");
-    get.range.sort_target = COORD_SORT_MOD;
-    get.range.sort_order = COORD_SORT_ASCEND;
+    get.range.sort_target = KEYSPACE_SORT_MOD;
+    get.range.sort_order = KEYSPACE_SORT_ASCEND;
     get.range.limit = 2;
     EXPECT(*state, get, "rev 5 count 3: b=@3,3,1 c=@4,4,1 more");
     get.range.sort_target = 5;
@@ -119,7 +119,7 @@ static void test_sort(void **state)
 
 static void test_put_options(void **state)
 {
-    struct coord_request request = put_of("a", "");
+    struct keyspace_request request = put_of("a", "");
     request.put.ignore_value = true;
     EXPECT(*state, request, "etcdserver: key not found");
     put(*state, "a", "1");
@@ -134,13 +134,13 @@ static void test_put_options(void **state)
     EXPECT(*state, request, "etcdserver: lease is provided");
     request.put.ignore_lease = false;
     EXPECT(*state, request, "etcdserver: requested lease not found");
-    assert_int_equal(coord_error_grpc(((struct coord_fixture *)*state)->error), 5);
+    assert_int_equal(keyspace_error_grpc(((struct keyspace_fixture *)*state)->error), 5);
 }
 
 static void test_keys_that_are_refused(void **state)
 {
     static char name[600];
-    struct coord_request request = put_of("", "1");
+    struct keyspace_request request = put_of("", "1");
     EXPECT(*state, request, "etcdserver: key is not provided");
     request = get_of("", NULL);
     EXPECT(*state, request, "etcdserver: key is not provided");
@@ -156,7 +156,7 @@ static void test_keys_that_are_refused(void **state)
     EXPECT(*state, request, "rev 2 count 0:");
     request.range.range_end = STR("\0");
     EXPECT(*state, request, "rev 2 count 0:");
-    request.range = (struct coord_range){
+    request.range = (struct keyspace_range){
         .key = STR("a"), .range_end = {name, 489}, .count_only = true, .revision = 2};
     EXPECT(*state, request, "rev 2 count 1:");
     request.range.range_end.size = 488;
@@ -165,8 +165,8 @@ static void test_keys_that_are_refused(void **state)
 
 static void test_old_revisions(void **state)
 {
-    struct coord_request remove = delete_of("a", NULL);
-    struct coord_response response;
+    struct keyspace_request remove = delete_of("a", NULL);
+    struct keyspace_response response;
     put(*state, "a", "1");
     put(*state, "b", "2");
     put(*state, "a", "3");
@@ -178,12 +178,12 @@ static void test_old_revisions(void **state)
         "rev 6 count 1: a=3@2,4,2", "rev 6 count 0:",
         "rev 6 count 1: a=4@6,6,1", "etcdserver: mvcc: required revision is a future revision"};
     for (int64_t revision = 0; revision < 8; revision++) {
-        struct coord_request get = get_of("a", NULL);
+        struct keyspace_request get = get_of("a", NULL);
         get.range.revision = revision;
         if (one[revision] != NULL)
             EXPECT(*state, get, one[revision]);
     }
-    struct coord_request get = get_of("a", "+");
+    struct keyspace_request get = get_of("a", "+");
     get.range.revision = 4;
     EXPECT(*state, get, "rev 6 count 2: a=3@2,4,2 b=2@3,3,1");
     get.range.revision = 5;
@@ -192,9 +192,9 @@ static void test_old_revisions(void **state)
 
 static void test_compact(void **state)
 {
-    struct coord_request get = get_of("a", "+");
-    struct coord_request compact = compact_of(4);
-    struct coord_request remove = delete_of("b", NULL);
+    struct keyspace_request get = get_of("a", "+");
+    struct keyspace_request compact = compact_of(4);
+    struct keyspace_request remove = delete_of("b", NULL);
     put(*state, "a", "1");
     put(*state, "b", "2");
     EXPECT(*state, compact, "etcdserver: mvcc: required revision is a future revision");
@@ -222,7 +222,7 @@ static void test_compact(void **state)
 
 static void test_compact_at_zero_works_once(void **state)
 {
-    struct coord_request compact = compact_of(0);
+    struct keyspace_request compact = compact_of(0);
     EXPECT(*state, compact, "rev 1");
     EXPECT(*state, compact, "etcdserver: mvcc: required revision has been compacted");
     compact = compact_of(-3);
@@ -240,30 +240,30 @@ static void test_rows_of_a_put(void **state)
 /* Memory runs out at every point of a put, a read and a deletion: refused, nothing changed. */
 static void test_out_of_memory(void **state)
 {
-    struct coord_fixture *fixture = *state;
+    struct keyspace_fixture *fixture = *state;
     put(fixture, "a", "1");
-    struct coord_request requests[] = {put_of("a", "2"), get_of("a", "+"), delete_of("a", "+")};
+    struct keyspace_request requests[] = {put_of("a", "2"), get_of("a", "+"), delete_of("a", "+")};
     requests[0].put.prev_kv = requests[2].remove.prev_kv = true;
-    requests[1].range.sort_target = COORD_SORT_VALUE;
+    requests[1].range.sort_target = KEYSPACE_SORT_VALUE;
     for (size_t i = 0; i < COUNTOF(requests); i++) {
         bool done = false;
         for (uint64_t at = 1; !done; at++) {
             struct failing_allocator failing;
             failing_allocator_init(&failing, at);
-            struct coord_fixture copy = *fixture;
+            struct keyspace_fixture copy = *fixture;
             struct arena batch_arena;
             arena_init(&batch_arena, allocator_heap(), 1 << 20);
             arena_init(&copy.arena, &failing.base, 1 << 20);
             struct kv_snapshot *snapshot = NULL;
             assert_true(is_ok(kv_store_snapshot(fixture->store, NULL, &snapshot)));
-            struct coord_context context = {.view = &snapshot->reader, .arena = &copy.arena};
-            struct coord_response response;
-            bool writes = coord_is_write(&requests[i]);
+            struct keyspace_context context = {.view = &snapshot->reader, .arena = &copy.arena};
+            struct keyspace_response response;
+            bool writes = keyspace_is_write(&requests[i]);
             if (writes)
                 assert_true(
                     is_ok(kv_batch_create(&batch_arena, &snapshot->reader, NULL, &context.batch)));
-            status result = writes ? coord_mutate(&context, &requests[i], &response)
-                                   : coord_read(&context, &requests[i], &response);
+            status result = writes ? keyspace_mutate(&context, &requests[i], &response)
+                                   : keyspace_read(&context, &requests[i], &response);
             done = is_ok(result);
             assert_true(done || result.code == STATUS_NOMEM);
             assert_true(done || !writes || kv_batch_is_empty(context.batch));

@@ -2,7 +2,7 @@
 /*
  * long_keys_test.c - what random histories do not show of long keys: leases, equal slots, size.
  */
-#include "coord_fixture.h"
+#include "keyspace_fixture.h"
 #include "state/kv/keys.h"
 
 #include <setjmp.h>
@@ -13,15 +13,15 @@
 /* All requests of a test go into one batch. */
 struct scene {
     struct arena arena;
-    struct coord_context context;
-    struct coord_response response;
+    struct keyspace_context context;
+    struct keyspace_response response;
 };
 
 static int setup(void **state)
 {
     static struct scene scene; /* one at a time */
     arena_init(&scene.arena, allocator_heap(), 1 << 28);
-    scene.context = (struct coord_context){.arena = &scene.arena};
+    scene.context = (struct keyspace_context){.arena = &scene.arena};
     assert_true(is_ok(kv_batch_create(&scene.arena, NULL, NULL, &scene.context.batch)));
     *state = &scene;
     return 0;
@@ -34,14 +34,14 @@ static int teardown(void **state)
     return 0;
 }
 
-static bool runs(struct scene *scene, struct coord_request request)
+static bool runs(struct scene *scene, struct keyspace_request request)
 {
-    struct coord_context reader = {.view = kv_batch_reader(scene->context.batch),
-                                   .arena = &scene->arena};
-    assert_true(is_ok(coord_check(&reader, &request)));
-    return is_ok(coord_is_write(&request)
-                     ? coord_mutate(&scene->context, &request, &scene->response)
-                     : coord_read(&reader, &request, &scene->response));
+    struct keyspace_context reader = {.view = kv_batch_reader(scene->context.batch),
+                                      .arena = &scene->arena};
+    assert_true(is_ok(keyspace_check(&reader, &request)));
+    return is_ok(keyspace_is_write(&request)
+                     ? keyspace_mutate(&scene->context, &request, &scene->response)
+                     : keyspace_read(&reader, &request, &scene->response));
 }
 
 static const char *name_of(struct scene *scene, int size, int number)
@@ -51,7 +51,7 @@ static const char *name_of(struct scene *scene, int size, int number)
 
 static int64_t count_of(struct scene *scene, const char *key, const char *end, int64_t revision)
 {
-    struct coord_request request = get_of(key, end);
+    struct keyspace_request request = get_of(key, end);
     request.range.revision = revision;
     assert_true(runs(scene, request));
     return scene->response.range.count;
@@ -62,22 +62,22 @@ static void a_lease_has_long_keys(void **state)
     struct scene *scene = *state;
     const char *names[] = {name_of(scene, 1 << 20, 1), name_of(scene, KEY_ETCD_MAX + 2, 1),
                            name_of(scene, KEY_ETCD_MAX, 1), name_of(scene, 600, 1)};
-    struct coord_request lease = {.kind = COORD_LEASE_GRANT, .lease = {.id = 7, .ttl = 60}};
+    struct keyspace_request lease = {.kind = KEYSPACE_LEASE_GRANT, .lease = {.id = 7, .ttl = 60}};
     assert_true(runs(scene, lease));
     for (size_t i = 0; i < COUNTOF(names); i++) {
-        struct coord_request put = put_of(names[i], "v");
+        struct keyspace_request put = put_of(names[i], "v");
         put.put.lease = 7;
         assert_true(runs(scene, put));
     }
     assert_true(runs(scene, put_of(names[3], "has no lease now")));
-    lease.kind = COORD_LEASE_TIME;
+    lease.kind = KEYSPACE_LEASE_TIME;
     lease.lease.keys = true;
     assert_true(runs(scene, lease));
-    const struct coord_names keys = scene->response.lease.keys;
+    const struct keyspace_names keys = scene->response.lease.keys;
     assert_int_equal(keys.count, 3);
     for (size_t i = 0; i < keys.count; i++) /* more zeros come first */
         assert_true(str_is(keys.items[i], names[i]));
-    lease.kind = COORD_LEASE_REVOKE;
+    lease.kind = KEYSPACE_LEASE_REVOKE;
     do
         assert_true(runs(scene, lease));
     while (scene->response.is_unfinished);
@@ -108,7 +108,7 @@ static void a_slot_belongs_to_one_key(void **state)
     assert_true(runs(scene, delete_of(other, NULL)));
     assert_int_equal(scene->response.remove.deleted, 0);
     assert_false(runs(scene, put_of(other, "3")));
-    assert_int_equal(scene->context.error, COORD_ERROR_KEY_COLLIDES);
+    assert_int_equal(scene->context.error, KEYSPACE_ERROR_KEY_COLLIDES);
 }
 
 static void a_page_of_many_keys_with_one_stem(void **state)
@@ -118,11 +118,12 @@ static void a_page_of_many_keys_with_one_stem(void **state)
     for (int i = 0; i < 3000; i++)
         assert_true(runs(scene, put_of(name_of(scene, 600, i), "")));
     arena_init(&small, allocator_heap(), 128 << 10);
-    struct coord_context reader = {.view = kv_batch_reader(scene->context.batch), .arena = &small};
-    struct coord_request request = get_of(name_of(scene, 600, 1000), name_of(scene, 600, 2990));
+    struct keyspace_context reader = {.view = kv_batch_reader(scene->context.batch),
+                                      .arena = &small};
+    struct keyspace_request request = get_of(name_of(scene, 600, 1000), name_of(scene, 600, 2990));
     request.range.limit = 5;
-    assert_true(is_ok(coord_read(&reader, &request, &scene->response)));
-    const struct coord_range_response *page = &scene->response.range;
+    assert_true(is_ok(keyspace_read(&reader, &request, &scene->response)));
+    const struct keyspace_range_response *page = &scene->response.range;
     assert_true(page->count == 1990 && page->more && page->kvs.count == 5);
     for (int i = 0; i < 5; i++)
         assert_true(str_is(page->kvs.items[i].key, name_of(scene, 600, 1000 + i)));

@@ -8,8 +8,8 @@
  */
 #include "state/etcd/watch.h"
 
-#include "coord_fixture.h"
 #include "failing_allocator.h"
+#include "keyspace_fixture.h"
 #include "state/kv/keys.h"
 
 #include <setjmp.h>
@@ -33,7 +33,7 @@ struct client {
 };
 
 struct rig {
-    struct coord_fixture fixture;
+    struct keyspace_fixture fixture;
     struct failing_allocator heap;
     struct watch_hub hub;
     struct client clients[CLIENTS];
@@ -127,15 +127,15 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void run(struct rig *rig, struct coord_request request)
+static void run(struct rig *rig, struct keyspace_request request)
 {
-    struct coord_response response;
+    struct keyspace_response response;
     assert_true(is_ok(fixture_run(&rig->fixture, &request, &response)));
 }
 
-static void run_all(struct rig *rig, struct coord_request *requests, size_t count)
+static void run_all(struct rig *rig, struct keyspace_request *requests, size_t count)
 {
-    run(rig, (struct coord_request){COORD_TXN, .txn = {.success = {requests, count}}});
+    run(rig, (struct keyspace_request){KEYSPACE_TXN, .txn = {.success = {requests, count}}});
 }
 
 static void compact_and_clean(struct rig *rig, int64_t revision)
@@ -146,7 +146,7 @@ static void compact_and_clean(struct rig *rig, int64_t revision)
 
 static void create_at(struct rig *rig, struct client *client, const struct watch_create *request)
 {
-    struct coord_visit visit;
+    struct keyspace_visit visit;
     fixture_begin(&rig->fixture, false, &visit);
     assert_true(is_ok(watch_create(&client->stream, &visit.context, request)));
     fixture_end(&rig->fixture, &visit);
@@ -156,7 +156,7 @@ static void create_at(struct rig *rig, struct client *client, const struct watch
 
 static void advance(struct rig *rig)
 {
-    struct coord_visit visit;
+    struct keyspace_visit visit;
     fixture_begin(&rig->fixture, false, &visit);
     for (bool more = true; more;)
         assert_true(is_ok(watch_hub_advance(&rig->hub, &visit.context, &more)));
@@ -169,7 +169,7 @@ static void deliver(struct rig *rig, struct client *client)
     struct watch_stream *stream = &client->stream;
     while (client->room > 0 &&
            (client->is_woken || watch_is_behind(stream) || stream->wants_progress)) {
-        struct coord_visit visit;
+        struct keyspace_visit visit;
         client->is_woken = false;
         if (!watch_collect(stream))
             return;
@@ -195,7 +195,7 @@ static const char *seen(struct rig *rig, struct client *client)
 static void test_ranges(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request zero = put_of("", "0");
+    struct keyspace_request zero = put_of("", "0");
     zero.put.key = STR("\0");
     WATCH(rig, .key = STR("b"));
     WATCH(rig, .key = STR("b"), .range_end = STR("c"));
@@ -230,7 +230,7 @@ static void test_start_revisions(void **state)
 static void test_a_view_that_is_older_than_the_hub(void **state)
 {
     struct rig *rig = *state;
-    struct coord_visit old;
+    struct keyspace_visit old;
     struct watch_stream *stream = &rig->clients[0].stream;
     WATCH(rig, .key = STR("z"));
     fixture_begin(&rig->fixture, false, &old);
@@ -289,7 +289,7 @@ static void test_cancel(void **state)
 static void test_order_filters_and_previous_values(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request both[] = {put_of("b", "2"), put_of("a", "3")};
+    struct keyspace_request both[] = {put_of("b", "2"), put_of("a", "3")};
     WATCH(rig, .key = STR("a"), .range_end = STR("c"), .prev_kv = true);
     WATCH(rig, .key = STR("a"), .filters = 1 << WATCH_PUT);
     WATCH(rig, .key = STR("a"), .filters = 1 << WATCH_DELETE);
@@ -304,12 +304,12 @@ static void test_order_filters_and_previous_values(void **state)
 static void test_a_revoked_lease_is_one_revision(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request puts[] = {put_of("b", "1"), put_of("a", "2")};
+    struct keyspace_request puts[] = {put_of("b", "1"), put_of("a", "2")};
     puts[0].put.lease = puts[1].put.lease = 7;
-    run(rig, (struct coord_request){COORD_LEASE_GRANT, .lease = {7, 10}});
+    run(rig, (struct keyspace_request){KEYSPACE_LEASE_GRANT, .lease = {7, 10}});
     run_all(rig, puts, 2);
     WATCH(rig, .key = STR("a"), .range_end = STR("\0"));
-    run(rig, (struct coord_request){COORD_LEASE_REVOKE, .lease = {7}});
+    run(rig, (struct keyspace_request){KEYSPACE_LEASE_REVOKE, .lease = {7}});
     SEES(rig, "[0 created @2][0 -a@3 -b@3]");
 }
 
@@ -338,7 +338,7 @@ static void test_a_slow_reader_catches_up_in_steps(void **state)
 static void test_a_large_revision_is_one_response(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request puts[100];
+    struct keyspace_request puts[100];
     rig->clients[0].is_brief = true;
     WATCH(rig, .key = STR("k"), .range_end = STR("l"));
     for (int i = 0; i < 5000; i++) {
@@ -354,7 +354,7 @@ static void test_a_large_revision_is_one_response(void **state)
 static void test_fragments(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request put = put_of("", "");
+    struct keyspace_request put = put_of("", "");
     put.put.value = (struct str){arena_zalloc(&rig->fixture.arena, 900 << 10), 900 << 10};
     for (const char *key = "abcde"; *key != 0; key++) {
         put.put.key = (struct str){key, 1};
@@ -421,7 +421,7 @@ static void test_a_hub_that_has_missed_changes(void **state)
 static void test_a_state_that_was_cleaned_by_an_old_version(void **state)
 {
     struct rig *rig = *state;
-    struct coord_visit visit;
+    struct keyspace_visit visit;
     struct key counters = key_etcd_counters();
     struct key deletion = key_etcd_change(3, 0);
     run(rig, put_of("a", "1"));
@@ -586,13 +586,13 @@ static bool serve_within(struct rig *rig, size_t bytes, size_t reads)
     static const struct kv_reader_ops reader_ops = {flaky_get, flaky_scan};
     static const struct kv_cursor_ops cursor_ops = {flaky_next, flaky_close};
     struct watch_stream *stream = &rig->clients[0].stream;
-    struct coord_visit visit;
+    struct keyspace_visit visit;
     struct arena arena;
     bool more = false;
     fixture_begin(&rig->fixture, false, &visit);
     fixture_small_arena(&arena, bytes);
     struct flaky flaky = {{&reader_ops}, {&cursor_ops}, visit.context.view, NULL, reads};
-    visit.context = (struct coord_context){.view = &flaky.reader, .arena = &arena};
+    visit.context = (struct keyspace_context){.view = &flaky.reader, .arena = &arena};
     status advanced = watch_hub_advance(&rig->hub, &visit.context, &more);
     status delivered = watch_collect(stream) ? watch_deliver(stream, &visit.context) : OK;
     assert_true(is_ok(advanced) || advanced.code == STATUS_NOMEM);
@@ -605,7 +605,7 @@ static bool serve_within(struct rig *rig, size_t bytes, size_t reads)
 static void test_a_failure_loses_and_repeats_nothing(void **state)
 {
     struct rig *rig = *state;
-    struct coord_request both[] = {put_of("a", "1"), put_of("b", "1")};
+    struct keyspace_request both[] = {put_of("a", "1"), put_of("b", "1")};
     run_all(rig, both, 2);
     WATCH(rig, .key = STR("a"), .range_end = STR("c"), .prev_kv = true);
     SEES(rig, "[0 created @2]");
@@ -643,7 +643,7 @@ struct model {
     struct prng prng;
     struct watch_event changes[CHANGES_MAX];
     size_t count;
-    struct coord_kv *live[NAMES];
+    struct keyspace_kv *live[NAMES];
     int64_t newest;
     int64_t compacted;
     struct model_watcher watchers[CLIENTS][IDS + 1];
@@ -679,7 +679,7 @@ static void promise(const struct model *model, struct model_watcher *watcher, in
     watcher->promised = revision;
 }
 
-static void assert_same(const struct coord_kv *a, const struct coord_kv *b)
+static void assert_same(const struct keyspace_kv *a, const struct keyspace_kv *b)
 {
     assert_true(str_eq(a->key, b->key) && str_eq(a->value, b->value));
     assert_int_equal(a->mod_revision, b->mod_revision);
@@ -744,7 +744,7 @@ static uint64_t below(struct model *model, uint64_t bound)
 /* `value` is NULL for a deletion. */
 static void model_change(struct model *model, size_t name, const struct str *value)
 {
-    struct coord_kv *before = model->live[name];
+    struct keyspace_kv *before = model->live[name];
     struct watch_event *change = &model->changes[model->count];
     if (value == NULL && before == NULL)
         return;
@@ -763,13 +763,13 @@ static void model_change(struct model *model, size_t name, const struct str *val
 /* Puts and deletions of different keys, from the last one down, or the deletion of a range. */
 static void random_write(struct model *model, const char *filler)
 {
-    struct coord_request requests[NAMES];
+    struct keyspace_request requests[NAMES];
     size_t count = 0;
     size_t before = model->count;
     size_t name = below(model, NAMES);
     if (below(model, 12) == 0) {
         requests[count++] =
-            (struct coord_request){COORD_DELETE, .remove = {names[name], STR("\0")}};
+            (struct keyspace_request){KEYSPACE_DELETE, .remove = {names[name], STR("\0")}};
         for (; name < NAMES; name++)
             model_change(model, name, NULL);
     }
@@ -777,8 +777,9 @@ static void random_write(struct model *model, const char *filler)
         struct str value = {filler + model->count,
                             filler[0] == 'L' && below(model, 4) == 0 ? LARGE : 8};
         bool puts = below(model, 4) > 0;
-        requests[count++] = puts ? (struct coord_request){COORD_PUT, .put = {names[name], value}}
-                                 : (struct coord_request){COORD_DELETE, .remove = {names[name]}};
+        requests[count++] =
+            puts ? (struct keyspace_request){KEYSPACE_PUT, .put = {names[name], value}}
+                 : (struct keyspace_request){KEYSPACE_DELETE, .remove = {names[name]}};
         model_change(model, name, puts ? &value : NULL);
         if (value.size == LARGE)
             break;
@@ -820,14 +821,14 @@ static void random_watcher(struct model *model, size_t index)
 /* Cleaning goes a single step, so that watchers meet it half done. */
 static void random_compaction(struct model *model)
 {
-    struct coord_visit visit;
+    struct keyspace_visit visit;
     bool more = false;
     int64_t revision = model->newest - (int64_t)below(model, 20);
     if (revision > i64_max(model->compacted, 0) && below(model, 3) == 0)
         run(model->rig, compact_of(model->compacted = revision));
     fixture_begin(&model->rig->fixture, true, &visit);
     assert_true(
-        is_ok(coord_clean(&visit.context, INT64_MAX, 1 + (uint32_t)below(model, 40), &more)));
+        is_ok(keyspace_clean(&visit.context, INT64_MAX, 1 + (uint32_t)below(model, 40), &more)));
     fixture_end(&model->rig->fixture, &visit);
 }
 

@@ -27,7 +27,7 @@ static void learn_names(struct etcd *etcd)
     mem_free(node);
 }
 
-static void fill_header(struct etcd *etcd, struct coord_header *header)
+static void fill_header(struct etcd *etcd, struct keyspace_header *header)
 {
     if (atomic_load(&etcd->member_id) == 0)
         learn_names(etcd);
@@ -188,8 +188,8 @@ void etcd__answer(struct http_exchange *exchange)
         return;
     }
     void *response = call->change.response;
-    if (call->method->kind != COORD_NOTHING)
-        response = &((struct coord_response *)response)->range;
+    if (call->method->kind != KEYSPACE_NOTHING)
+        response = &((struct keyspace_response *)response)->range;
     etcd__sign(call->etcd, call->method->response, response);
     respond(call, call->method->response, response);
 }

@@ -12,24 +12,25 @@ static const uint64_t wait_max_ns = UINT64_C(7000000000);
 
 size_t etcd__response_size(const struct etcd_method *method)
 {
-    return method->kind != COORD_NOTHING ? sizeof(struct coord_response) : method->response->size;
+    return method->kind != KEYSPACE_NOTHING ? sizeof(struct keyspace_response)
+                                            : method->response->size;
 }
 
 status etcd__change_open(const struct etcd_call *call, struct str body, struct arena *arena,
                          struct diag *diag, struct etcd_change *out)
 {
     const struct etcd_method *method = call->method;
-    bool is_coord = method->kind != COORD_NOTHING;
-    *out =
-        (struct etcd_change){.etcd = call->etcd,
-                             .request = arena_alloc(arena, is_coord ? sizeof(struct coord_request)
-                                                                    : method->request->size),
-                             .response = arena_zalloc(arena, etcd__response_size(method))};
+    bool is_keyspace = method->kind != KEYSPACE_NOTHING;
+    *out = (struct etcd_change){.etcd = call->etcd,
+                                .request =
+                                    arena_alloc(arena, is_keyspace ? sizeof(struct keyspace_request)
+                                                                   : method->request->size),
+                                .response = arena_zalloc(arena, etcd__response_size(method))};
     void *message = out->request;
     if (out->request == NULL || out->response == NULL)
         return FAIL(diag, NOMEM, "out of memory");
-    if (is_coord) { /* all members of its union begin at the same address */
-        struct coord_request *request = out->request;
+    if (is_keyspace) { /* all members of its union begin at the same address */
+        struct keyspace_request *request = out->request;
         request->kind = (int32_t)method->kind;
         message = &request->range;
     }
@@ -50,8 +51,9 @@ static void read_ready(struct http_exchange *exchange)
         call->result = checking_begin(call->etcd->checking, exchange, call->read.snapshot,
                                       call->method->rule, &call->diag, &access);
         if (is_ok(call->result))
-            call->result = call->method->kind != COORD_NOTHING ? etcd__coord_read(call, &access)
-                                                               : call->method->read(call, &access);
+            call->result = call->method->kind != KEYSPACE_NOTHING
+                               ? etcd__keyspace_read(call, &access)
+                               : call->method->read(call, &access);
         checking_report_read(call->etcd->checking, &access, call->result);
     }
     etcd__answer(exchange);
@@ -76,7 +78,7 @@ static struct etcd_call *call_of(struct node_task *task)
 static status apply_step(struct command *command, struct command_context *context)
 {
     const struct etcd_change *change = command->user;
-    return coord_finish(&context->coord, change->request, change->response);
+    return keyspace_finish(&context->keyspace, change->request, change->response);
 }
 
 static const struct command_operation step = {"KEY_FINISH", apply_step};
@@ -86,21 +88,21 @@ static void step_next(struct http_exchange *exchange);
 static void step_done(struct node_task *self, status result, struct kv_snapshot *snapshot)
 {
     struct etcd_call *call = call_of(self);
-    struct coord_response *response = call->change.response;
+    struct keyspace_response *response = call->change.response;
     kv_snapshot_close(snapshot);
     /* The first entry is durable, and the keeper of any leader does the rest. A compaction has its
      * effect already, but a revoked lease still has keys. */
     if (!is_ok(result))
         response->is_unfinished = false;
-    if (!is_ok(result) && response->kind == COORD_LEASE_REVOKE)
+    if (!is_ok(result) && response->kind == KEYSPACE_LEASE_REVOKE)
         call->result = FAIL(&call->diag, COMMIT_UNKNOWN, "the revocation is not finished");
     http_exchange_post(call->exchange, step_next);
 }
 
 static bool is_unfinished(const struct etcd_call *call)
 {
-    const struct coord_response *response = call->change.response;
-    return is_ok(call->result) && call->method->kind != COORD_NOTHING && response->is_unfinished;
+    const struct keyspace_response *response = call->change.response;
+    return is_ok(call->result) && call->method->kind != KEYSPACE_NOTHING && response->is_unfinished;
 }
 
 static void step_next(struct http_exchange *exchange)
@@ -219,9 +221,9 @@ static void run(struct etcd_call *call, struct str body)
     const struct etcd_method *method = call->method;
     bool writes = method->write.apply != NULL;
     call->result = etcd__change_open(call, body, call->exchange->arena, &call->diag, &call->change);
-    if (is_ok(call->result) && method->kind != COORD_NOTHING) {
-        call->result = etcd__coord_check(call, body);
-        writes = coord_is_write(call->change.request);
+    if (is_ok(call->result) && method->kind != KEYSPACE_NOTHING) {
+        call->result = etcd__keyspace_check(call, body);
+        writes = keyspace_is_write(call->change.request);
     }
     if (!is_ok(call->result))
         etcd__answer(call->exchange);

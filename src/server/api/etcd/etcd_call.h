@@ -12,8 +12,8 @@
 #include "server/api/reading.h"
 #include "server/api/writing.h"
 
-/* A request and what becomes of it. For a method with a `kind` the two are a struct coord_request
- * and a struct coord_response; else the structs of the method's messages. */
+/* A request and what becomes of it. For a method with a `kind` the two are a struct
+ * keyspace_request and a struct keyspace_response; else the structs of the method's messages. */
 struct etcd_change {
     struct etcd *etcd;
     void *request;
@@ -55,11 +55,11 @@ void etcd__write(struct etcd_call *call, struct str body);
 void etcd__forward(struct http_exchange *exchange);
 
 /* etcd_kv.c: the parts of the methods with a `kind`. */
-status etcd__coord_check(struct etcd_call *call, struct str body);
-status etcd__coord_read(struct etcd_call *call, struct access_context *access);
-status etcd__coord_apply(struct command *command, struct command_context *context);
-status etcd__coord_authorize(struct command *command, struct access_context *access);
-#define ETCD_COORD_WRITE(name) {(name), etcd__coord_apply, etcd__coord_authorize}
+status etcd__keyspace_check(struct etcd_call *call, struct str body);
+status etcd__keyspace_read(struct etcd_call *call, struct access_context *access);
+status etcd__keyspace_apply(struct command *command, struct command_context *context);
+status etcd__keyspace_authorize(struct command *command, struct access_context *access);
+#define ETCD_KEYSPACE_WRITE(name) {(name), etcd__keyspace_apply, etcd__keyspace_authorize}
 
 /* etcd_answer.c: sends call->result and the response. Loop thread; the call has been freed
  * afterwards. */

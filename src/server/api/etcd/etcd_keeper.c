@@ -29,8 +29,8 @@ struct etcd_keeper {
     atomic_size_t watchers; /* the hub's count, without its lock */
     struct ring laggards;   /* under the hub's lock; the one that is behind longest comes first */
     pthread_mutex_t timer_lock;
-    struct coord_timer timer;
-    struct coord_renewals renewals; /* of the thread that evaluates */
+    struct keyspace_timer timer;
+    struct keyspace_renewals renewals; /* of the thread that evaluates */
 
     pthread_mutex_t lock; /* for the next four */
     pthread_cond_t wake;
@@ -46,7 +46,7 @@ struct etcd_keeper {
     int64_t samples[SAMPLES]; /* the newest revision at each tenth of keep_ms, oldest first */
     uint64_t sampled_ns;
     int64_t compact_to;
-    struct coord_alarm alarm;
+    struct keyspace_alarm alarm;
     atomic_bool is_writing; /* the node has the next three */
     struct proposal proposal;
     struct arena arena;
@@ -164,50 +164,50 @@ void etcd_keeper_refresh(struct etcd_keeper *keeper, struct metrics *metrics)
 
 /* --- entries --- */
 
-static struct coord_time read_timer(struct etcd_keeper *keeper, bool leads)
+static struct keyspace_time read_timer(struct etcd_keeper *keeper, bool leads)
 {
     (void)pthread_mutex_lock(&keeper->timer_lock);
-    struct coord_time time = coord_timer_read(&keeper->timer, now_ns(keeper), leads);
+    struct keyspace_time time = keyspace_timer_read(&keeper->timer, now_ns(keeper), leads);
     (void)pthread_mutex_unlock(&keeper->timer_lock);
     return time;
 }
 
-struct coord_time etcd_keeper_time(struct etcd_keeper *keeper)
+struct keyspace_time etcd_keeper_time(struct etcd_keeper *keeper)
 {
-    struct coord_time time = read_timer(keeper, true);
+    struct keyspace_time time = read_timer(keeper, true);
     time.renewals = &keeper->renewals;
     return time;
 }
 
 static status apply_expiry(struct command *command, struct command_context *context)
 {
-    context->coord.time = etcd_keeper_time(command->user);
-    context->coord.view = kv_batch_reader(context->coord.batch);
-    TRY(coord_check_complete(&context->coord));
-    return coord_expire(&context->coord);
+    context->keyspace.time = etcd_keeper_time(command->user);
+    context->keyspace.view = kv_batch_reader(context->keyspace.batch);
+    TRY(keyspace_check_complete(&context->keyspace));
+    return keyspace_expire(&context->keyspace);
 }
 
 static status apply_clean(struct command *command, struct command_context *context)
 {
     const struct etcd_keeper *keeper = command->user;
     bool more = false;
-    return coord_clean(&context->coord, keeper->clean_to, CLEAN_ROWS, &more);
+    return keyspace_clean(&context->keyspace, keeper->clean_to, CLEAN_ROWS, &more);
 }
 
 static status apply_compaction(struct command *command, struct command_context *context)
 {
     const struct etcd_keeper *keeper = command->user;
-    const struct coord_request request = {COORD_COMPACT, .compact = {keeper->compact_to}};
-    struct coord_response response;
-    return coord_mutate(&context->coord, &request, &response);
+    const struct keyspace_request request = {KEYSPACE_COMPACT, .compact = {keeper->compact_to}};
+    struct keyspace_response response;
+    return keyspace_mutate(&context->keyspace, &request, &response);
 }
 
 static status apply_alarm(struct command *command, struct command_context *context)
 {
     const struct etcd_keeper *keeper = command->user;
     bool was_raised = false;
-    context->coord.view = kv_batch_reader(context->coord.batch);
-    return coord_alarm_set(&context->coord, keeper->alarm, true, &was_raised);
+    context->keyspace.view = kv_batch_reader(context->keyspace.batch);
+    return keyspace_alarm_set(&context->keyspace, keeper->alarm, true, &was_raised);
 }
 
 static const struct command_operation alarm_raise = {"ETCD_ALARM", apply_alarm};
@@ -260,31 +260,31 @@ static void plan_compaction(struct etcd_keeper *keeper, int64_t newest)
     keeper->samples[SAMPLES - 1] = newest;
 }
 
-static status look_at_quota(struct etcd_keeper *keeper, struct coord_context *context,
+static status look_at_quota(struct etcd_keeper *keeper, struct keyspace_context *context,
                             bool *out_raises)
 {
     struct node_status node;
-    struct coord_alarms alarms;
+    struct keyspace_alarms alarms;
     node_status(keeper->etcd->node, &node);
     if (node.state_used_bytes <= keeper->etcd->options.quota_bytes)
         return OK;
-    TRY(coord_alarms_read(context, 0, &alarms));
-    keeper->alarm = (struct coord_alarm){node.node_id, COORD_ALARM_NOSPACE};
+    TRY(keyspace_alarms_read(context, 0, &alarms));
+    keeper->alarm = (struct keyspace_alarm){node.node_id, KEYSPACE_ALARM_NOSPACE};
     for (size_t i = 0; i < node.member_count; i++)
         if (node.members[i].is_self)
             keeper->alarm.member_id = node.members[i].public_id;
-    *out_raises =
-        alarms.count < COORD_ALARMS_MAX && coord_alarm_find(&alarms, keeper->alarm) == alarms.count;
+    *out_raises = alarms.count < KEYSPACE_ALARMS_MAX &&
+                  keyspace_alarm_find(&alarms, keeper->alarm) == alarms.count;
     return OK;
 }
 
-static status look_for_work(struct etcd_keeper *keeper, struct coord_context *context)
+static status look_for_work(struct etcd_keeper *keeper, struct keyspace_context *context)
 {
-    struct coord_revisions state;
+    struct keyspace_revisions state;
     bool is_due = false;
     bool raises = false;
-    TRY(coord_revisions(context->view, NULL, &state));
-    TRY(coord_expiry_is_due(context, &is_due));
+    TRY(keyspace_revisions(context->view, NULL, &state));
+    TRY(keyspace_expiry_is_due(context, &is_due));
     if (now_ns(keeper) - keeper->compacted_ns >= CLEAN_AFTER_MS * UINT64_C(1000000)) {
         keeper->clean_to = keeper->compacted;
         keeper->compacted = state.compacted;
@@ -310,7 +310,7 @@ static void work(struct etcd_keeper *keeper, bool looks)
     struct node *node = keeper->etcd->node;
     struct kv_snapshot *snapshot = NULL;
     struct arena arena;
-    struct coord_context context = {.arena = &arena};
+    struct keyspace_context context = {.arena = &arena};
     bool leads = node_is_leader(node);
     bool watches = etcd_keeper_watchers(keeper) > 0;
     bool more = false;
@@ -362,8 +362,8 @@ status etcd_keeper_open(struct etcd *etcd, struct diag *diag, struct etcd_keeper
     keeper->hub = (struct watch_hub){allocator_heap(), etcd->options.watch_bytes_max, lock_hub};
     etcd->env->ops->random(etcd->env, &keeper->timer.epoch, sizeof(keeper->timer.epoch));
     keeper->timer.epoch |= 1;
-    keeper->renewals = (struct coord_renewals){allocator_heap(), keeper->timer.epoch,
-                                               COORD_RENEWALS_WRITTEN_PER_S};
+    keeper->renewals = (struct keyspace_renewals){allocator_heap(), keeper->timer.epoch,
+                                                  KEYSPACE_RENEWALS_WRITTEN_PER_S};
     arena_init(&keeper->arena, allocator_heap(), MEMORY_BYTES);
     (void)pthread_mutex_init(&keeper->hub_lock, NULL);
     (void)pthread_mutex_init(&keeper->timer_lock, NULL);
@@ -393,7 +393,7 @@ void etcd_keeper_close(struct etcd_keeper *keeper)
     if (keeper == NULL)
         return;
     ASSERT(!keeper->has_thread && keeper->hub.watcher_count == 0);
-    coord_renewals_clear(&keeper->renewals, 0);
+    keyspace_renewals_clear(&keeper->renewals, 0);
     arena_deinit(&keeper->arena);
     (void)pthread_cond_destroy(&keeper->wake);
     (void)pthread_mutex_destroy(&keeper->lock);

@@ -39,4 +39,4 @@ void etcd_keeper_set_behind(struct etcd_keeper *keeper, struct etcd_laggard *str
 void etcd_keeper_refresh(struct etcd_keeper *keeper, struct metrics *metrics);
 
 /* For an evaluation. */
-struct coord_time etcd_keeper_time(struct etcd_keeper *keeper);
+struct keyspace_time etcd_keeper_time(struct etcd_keeper *keeper);

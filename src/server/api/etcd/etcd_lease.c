@@ -10,75 +10,75 @@
 
 enum { RENEW, GRANT = 2 }; /* places in the table of methods */
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message grant_request =
     WIRE_TABLE("etcdserverpb.LeaseGrantRequest", WIRE_FIELD(1, INT64, ttl, "TTL"),
                WIRE_FIELD(2, INT64, id, "ID"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message revoke_request =
     WIRE_TABLE("etcdserverpb.LeaseRevokeRequest", WIRE_FIELD(1, INT64, id, "ID"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message keep_request =
     WIRE_TABLE("etcdserverpb.LeaseKeepAliveRequest", WIRE_FIELD(1, INT64, id, "ID"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message time_request =
     WIRE_TABLE("etcdserverpb.LeaseTimeToLiveRequest", WIRE_FIELD(1, INT64, id, "ID"),
                WIRE_FIELD(2, BOOL, keys, "keys"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message listed =
     WIRE_TABLE("etcdserverpb.LeaseStatus", WIRE_FIELD(1, INT64, id, "ID"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message renewal =
     WIRE_TABLE("tarn.Renewal", WIRE_FIELD(1, INT64, id, "ID"), WIRE_FIELD(2, INT64, ttl, "TTL"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease_response
+#define WIRE_TYPE struct keyspace_lease_response
 static const struct wire_message grant_response = WIRE_TABLE(
     "etcdserverpb.LeaseGrantResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
     WIRE_FIELD(2, INT64, id, "ID"), WIRE_FIELD(3, INT64, ttl, "TTL"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease_response
+#define WIRE_TYPE struct keyspace_lease_response
 static const struct wire_message revoke_response = WIRE_TABLE(
     "etcdserverpb.LeaseRevokeResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease_response
+#define WIRE_TYPE struct keyspace_lease_response
 static const struct wire_message keep_response = WIRE_TABLE(
     "etcdserverpb.LeaseKeepAliveResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
     WIRE_FIELD(2, INT64, id, "ID"), WIRE_FIELD(3, INT64, ttl, "TTL"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease_response
+#define WIRE_TYPE struct keyspace_lease_response
 static const struct wire_message time_response = WIRE_TABLE(
     "etcdserverpb.LeaseTimeToLiveResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
     WIRE_FIELD(2, INT64, id, "ID"), WIRE_FIELD(3, INT64, ttl, "TTL"),
     WIRE_FIELD(4, INT64, granted_ttl, "grantedTTL"), WIRE_FIELD(5, BLOBS, keys, "keys"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_leases_response
+#define WIRE_TYPE struct keyspace_leases_response
 static const struct wire_message list_response = WIRE_TABLE(
     "etcdserverpb.LeaseLeasesResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
     WIRE_SUB(2, REPEATED, leases, "leases", listed));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_leases_response
+#define WIRE_TYPE struct keyspace_leases_response
 static const struct wire_message renew_response =
     WIRE_TABLE("tarn.RenewResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
                WIRE_SUB(2, REPEATED, leases, "leases", renewal));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_leases
+#define WIRE_TYPE struct keyspace_leases
 static const struct wire_message renew_request =
     WIRE_TABLE("tarn.RenewRequest", WIRE_SUB(1, REPEATED, items, "leases", renewal));
 #undef WIRE_TYPE
@@ -87,7 +87,7 @@ static const struct wire_message list_request = WIRE_EMPTY("etcdserverpb.LeaseLe
 
 static void answer_renewals(struct etcd_stream *stream)
 {
-    struct coord_leases_response renewed;
+    struct keyspace_leases_response renewed;
     if (!etcd_stream_answer(stream, &renewed)) {
         /* At UNAVAILABLE a client opens a new stream. */
         bool is_late = stream->answer.code == GRPC_DEADLINE_EXCEEDED;
@@ -97,14 +97,14 @@ static void answer_renewals(struct etcd_stream *stream)
     }
     for (size_t i = 0; i < renewed.leases.count; i++)
         etcd_stream_send(stream,
-                         &(struct coord_lease_response){.header = renewed.header,
-                                                        .id = renewed.leases.items[i].id,
-                                                        .ttl = renewed.leases.items[i].ttl});
+                         &(struct keyspace_lease_response){.header = renewed.header,
+                                                           .id = renewed.leases.items[i].id,
+                                                           .ttl = renewed.leases.items[i].ttl});
 }
 
 static void keep_turn(struct etcd_stream *stream)
 {
-    struct coord_lease lease;
+    struct keyspace_lease lease;
     struct buf all;
     size_t count = 0;
     if (stream->answer.is_new)
@@ -112,13 +112,13 @@ static void keep_turn(struct etcd_stream *stream)
     if (!etcd_stream_has_room(stream))
         return;
     buf_init(&all, stream->arena, SIZE_MAX);
-    for (; count < COORD_RENEWALS_MAX && etcd_stream_receive(stream, &lease); count++)
+    for (; count < KEYSPACE_RENEWALS_MAX && etcd_stream_receive(stream, &lease); count++)
         buf_append(&all, &lease, sizeof(lease));
     if (all.failed != STATUS_OK)
         etcd_stream_fail(stream, (status){all.failed});
     else if (count > 0)
         etcd_stream_call(stream, &etcd_lease_service.methods[RENEW],
-                         &(struct coord_leases){(void *)all.data, count});
+                         &(struct keyspace_leases){(void *)all.data, count});
     else if (stream->input_ended)
         etcd_stream_finish(stream, GRPC_OK, STR(""));
 }
@@ -131,8 +131,8 @@ static const struct etcd_method methods[] = {
                RULE_LEASE_RENEW,
                &renew_request,
                &renew_response,
-               COORD_LEASE_RENEW,
-               ETCD_COORD_WRITE("LEASE_RENEW"),
+               KEYSPACE_LEASE_RENEW,
+               ETCD_KEYSPACE_WRITE("LEASE_RENEW"),
                .may_repeat = true},
     {ETCD_PATH("/etcdserverpb.Lease/LeaseKeepAlive"),
      {"lease/keepalive"},
@@ -147,29 +147,29 @@ static const struct etcd_method methods[] = {
                RULE_LEASE_GRANT,
                &grant_request,
                &grant_response,
-               COORD_LEASE_GRANT,
-               ETCD_COORD_WRITE("LEASE_GRANT")},
+               KEYSPACE_LEASE_GRANT,
+               ETCD_KEYSPACE_WRITE("LEASE_GRANT")},
     {ETCD_PATH("/etcdserverpb.Lease/LeaseRevoke"),
      {"lease/revoke", "kv/lease/revoke"},
      RULE_LEASE_REVOKE,
      &revoke_request,
      &revoke_response,
-     COORD_LEASE_REVOKE,
-     ETCD_COORD_WRITE("LEASE_REVOKE")},
+     KEYSPACE_LEASE_REVOKE,
+     ETCD_KEYSPACE_WRITE("LEASE_REVOKE")},
     {ETCD_PATH("/etcdserverpb.Lease/LeaseTimeToLive"),
      {"lease/timetolive", "kv/lease/timetolive"},
      RULE_LEASE_SHOW,
      &time_request,
      &time_response,
-     COORD_LEASE_TIME,
-     ETCD_COORD_WRITE("LEASE_SHOW"),
+     KEYSPACE_LEASE_TIME,
+     ETCD_KEYSPACE_WRITE("LEASE_SHOW"),
      .may_repeat = true},
     {ETCD_PATH("/etcdserverpb.Lease/LeaseLeases"),
      {"lease/leases", "kv/lease/leases"},
      RULE_LEASE_SHOW,
      &list_request,
      &list_response,
-     COORD_LEASE_LIST},
+     KEYSPACE_LEASE_LIST},
 };
 const struct etcd_service etcd_lease_service = {methods, COUNTOF(methods)};
 const struct etcd_method *const etcd_lease_grant = &methods[GRANT];

@@ -9,7 +9,7 @@
 #include "server/api/etcd/wire/etcd_proto.h"
 
 /* As in etcd: the largest write and room for gRPC. */
-enum { ETCD_MESSAGE_BYTES_MAX = COORD_REQUEST_MAX_BYTES + (512 << 10) };
+enum { ETCD_MESSAGE_BYTES_MAX = KEYSPACE_REQUEST_MAX_BYTES + (512 << 10) };
 
 struct etcd_call;
 struct etcd_stream_type;
@@ -22,7 +22,7 @@ struct etcd_method {
     const struct wire_message *request;
     const struct wire_message *response;
     /* state/etcd/ carries it out, and `write` is the operation for such requests that write. */
-    enum coord_kind kind;
+    enum keyspace_kind kind;
     /* The leader evaluates it. The command's user is a struct etcd_change. */
     struct command_operation write;
     /* Checks privileges and fills call->change.response, from a linearizable snapshot. */

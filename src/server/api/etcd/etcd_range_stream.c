@@ -10,7 +10,7 @@
 
 enum { PAGE, FIRST_KEYS = 10, PAGE_KEYS_MAX = 10000, PAGE_BYTES = 1 << 20 };
 
-#define WIRE_TYPE struct coord_range
+#define WIRE_TYPE struct keyspace_range
 static const struct wire_message page_request = WIRE_TABLE(
     "tarn.PageRequest", WIRE_FIELD(1, BYTES, key, "key"),
     WIRE_FIELD(2, BYTES, range_end, "range_end"), WIRE_FIELD(3, INT64, limit, "limit"),
@@ -19,7 +19,7 @@ static const struct wire_message page_request = WIRE_TABLE(
 #undef WIRE_TYPE
 
 struct response {
-    struct coord_range_response range;
+    struct keyspace_range_response range;
 };
 #define WIRE_TYPE struct response
 static const struct wire_message last_response =
@@ -28,7 +28,7 @@ static const struct wire_message last_response =
 #undef WIRE_TYPE
 
 /* Only the last response has a header. */
-#define WIRE_TYPE struct coord_range_response
+#define WIRE_TYPE struct keyspace_range_response
 static const struct wire_message keys =
     WIRE_TABLE("etcdserverpb.RangeResponse", WIRE_SUB(2, REPEATED, kvs, "kvs", etcd_key_value));
 #undef WIRE_TYPE
@@ -38,16 +38,16 @@ static const struct wire_message earlier_response = WIRE_TABLE(
 #undef WIRE_TYPE
 
 struct paging {
-    struct coord_range next; /* its key is in `key` */
+    struct keyspace_range next; /* its key is in `key` */
     char *key;
     int64_t keys_left;
-    struct coord_header header; /* of the first page */
+    struct keyspace_header header; /* of the first page */
     int64_t count;
 };
 
-static const char *refusal_of(const struct coord_range *range)
+static const char *refusal_of(const struct keyspace_range *range)
 {
-    if (range->sort_order == COORD_SORT_DESCEND || range->sort_target != COORD_SORT_KEY)
+    if (range->sort_order == KEYSPACE_SORT_DESCEND || range->sort_target != KEYSPACE_SORT_KEY)
         return "RangeStream does not support custom sort orders";
     if ((range->min_mod_revision | range->max_mod_revision | range->min_create_revision |
          range->max_create_revision) != 0)
@@ -55,19 +55,19 @@ static const char *refusal_of(const struct coord_range *range)
     return NULL;
 }
 
-static void begin(struct etcd_stream *stream, struct coord_range *range)
+static void begin(struct etcd_stream *stream, struct keyspace_range *range)
 {
     struct paging *paging = stream->state;
     const char *refusal = refusal_of(range);
     paging->keys_left = range->limit > 0 ? range->limit : INT64_MAX;
     range->limit = paging->keys_left < FIRST_KEYS ? paging->keys_left : FIRST_KEYS;
     paging->next =
-        (struct coord_range){.range_end = arena_copy(stream->exchange->arena, range->range_end),
-                             .limit = range->limit,
-                             .revision = range->revision,
-                             .serializable = true,
-                             .keys_only = range->keys_only,
-                             .uncounted = true};
+        (struct keyspace_range){.range_end = arena_copy(stream->exchange->arena, range->range_end),
+                                .limit = range->limit,
+                                .revision = range->revision,
+                                .serializable = true,
+                                .keys_only = range->keys_only,
+                                .uncounted = true};
     if (refusal != NULL)
         etcd_stream_finish(stream, GRPC_UNIMPLEMENTED, str_from(refusal));
     else if (paging->next.range_end.size != range->range_end.size)
@@ -97,7 +97,7 @@ static void send_page(struct etcd_stream *stream)
 {
     struct paging *paging = stream->state;
     struct response page;
-    const struct coord_kvs *kvs = &page.range.kvs;
+    const struct keyspace_kvs *kvs = &page.range.kvs;
     if (!etcd_stream_answer(stream, &page.range)) {
         etcd_stream_finish(stream, stream->answer.code, stream->answer.text);
         return;
@@ -122,7 +122,7 @@ static void send_page(struct etcd_stream *stream)
 static void turn(struct etcd_stream *stream)
 {
     struct paging *paging = stream->state;
-    struct coord_range range;
+    struct keyspace_range range;
     if (stream->answer.is_new)
         send_page(stream);
     if (paging->key != NULL && etcd_stream_has_room(stream))
@@ -145,7 +145,7 @@ static const struct etcd_method methods[] = {
               RULE_KEY_RANGE,
               &page_request,
               &etcd_range_response,
-              COORD_RANGE},
+              KEYSPACE_RANGE},
     {ETCD_PATH("/etcdserverpb.KV/RangeStream"),
      {NULL},
      RULE_KEY_RANGE,

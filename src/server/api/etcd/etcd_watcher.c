@@ -37,7 +37,7 @@ static bool may_read(struct watch_stream *all, struct str key, struct str range_
     struct etcd_watchers *watchers = watchers_of(all);
     if (!watchers->access.is_enforced)
         return true;
-    const struct coord_request range = {COORD_RANGE, .range = {key, range_end}};
+    const struct keyspace_request range = {KEYSPACE_RANGE, .range = {key, range_end}};
     status result = access_check_keys(&watchers->access, &range);
     checking_report_read(watchers->stream->etcd->checking, &watchers->access, result);
     diag_reset(&watchers->stream->diag);
@@ -72,7 +72,7 @@ static status enter(struct etcd_watchers *watchers)
     struct http_exchange brief = {.arena = stream->arena, .caller = stream->exchange->caller};
     watchers->snapshot = NULL;
     TRY(node_read_applied(stream->etcd->node, &stream->diag, &watchers->snapshot));
-    watchers->context = (struct coord_context){
+    watchers->context = (struct keyspace_context){
         .view = &watchers->snapshot->reader, .arena = stream->arena, .diag = &stream->diag};
     status result = checking_begin(stream->etcd->checking, &brief, watchers->snapshot,
                                    RULE_KEY_WATCH, &stream->diag, &watchers->access);

@@ -18,7 +18,7 @@ struct etcd_watchers {
     struct etcd_laggard lag;
     /* During a visit. */
     struct kv_snapshot *snapshot;
-    struct coord_context context;
+    struct keyspace_context context;
     struct access_context access;
 };
 

@@ -57,8 +57,8 @@ struct manage_call {
     struct access_context access_of_read;
     bool is_unprepared; /* the request was refused, so `prepare` has not run */
     struct access_new_token token;
-    uint64_t after;                /* of the audit log */
-    struct coord_fence lock_fence; /* header Tarn-Fence */
+    uint64_t after;                   /* of the audit log */
+    struct keyspace_fence lock_fence; /* header Tarn-Fence */
     struct proposal proposal;
     struct pool_job job;
     struct catalog_warehouse_change wanted;

@@ -87,17 +87,17 @@ struct api_call {
     struct http_response answer;
     struct http_header headers[8];
     struct prng prng;
-    struct rebase_slot *rebase;      /* rebase.c: an append that is tried again */
-    struct api_call *next_rebase;    /* the next call that waits for a slot */
-    char reserve[2 * DIAG_TEXT];     /* for an error body when the arena is exhausted */
-    struct command_fence task_fence; /* header Tarn-Task */
-    struct coord_fence lock_fence;   /* header Tarn-Fence */
-    unsigned delegation;             /* DELEGATE_: what the client wants for a table's files */
-    struct str if_none_match;        /* of a load with delegation: compared with the final ETag */
-    struct str cache_control;        /* empty: none */
-    bool matched;                    /* request.op is known */
-    uint64_t session;                /* index of the state in the answer; 0: nothing was read */
-    uint64_t evaluated_ns;           /* when the write was durable and applied */
+    struct rebase_slot *rebase;       /* rebase.c: an append that is tried again */
+    struct api_call *next_rebase;     /* the next call that waits for a slot */
+    char reserve[2 * DIAG_TEXT];      /* for an error body when the arena is exhausted */
+    struct command_fence task_fence;  /* header Tarn-Task */
+    struct keyspace_fence lock_fence; /* header Tarn-Fence */
+    unsigned delegation;              /* DELEGATE_: what the client wants for a table's files */
+    struct str if_none_match;         /* of a load with delegation: compared with the final ETag */
+    struct str cache_control;         /* empty: none */
+    bool matched;                     /* request.op is known */
+    uint64_t session;                 /* index of the state in the answer; 0: nothing was read */
+    uint64_t evaluated_ns;            /* when the write was durable and applied */
 };
 
 /* rest.c: has the request evaluated, and answers. Any thread that owns the call. */

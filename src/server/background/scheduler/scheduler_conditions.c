@@ -237,12 +237,12 @@ static status look_at_warehouses(struct scheduler *scheduler, struct jobs_contex
 
 static status look_at_alarms(struct scheduler *scheduler, struct jobs_context *context)
 {
-    struct coord_context coord = {
+    struct keyspace_context keyspace = {
         .view = context->view, .arena = context->arena, .diag = context->diag};
-    struct coord_alarms alarms;
-    TRY(coord_alarms_read(&coord, 0, &alarms));
+    struct keyspace_alarms alarms;
+    TRY(keyspace_alarms_read(&keyspace, 0, &alarms));
     for (size_t i = 0; i < alarms.count; i++) {
-        bool lacks_space = alarms.items[i].type == COORD_ALARM_NOSPACE;
+        bool lacks_space = alarms.items[i].type == KEYSPACE_ALARM_NOSPACE;
         condition_raise(
             scheduler->log,
             (struct condition_note){.kind = CONDITION_ALARM,

@@ -41,7 +41,8 @@ static void ask(struct etcd_stream *stream, enum step step)
     struct contest_txn txn;
     contest->step = step;
     if (step == GRANT) {
-        etcd_stream_call(stream, etcd_lease_grant, &(const struct coord_lease){.ttl = DEFAULT_TTL});
+        etcd_stream_call(stream, etcd_lease_grant,
+                         &(const struct keyspace_lease){.ttl = DEFAULT_TTL});
         return;
     }
     if (step == ENTER)
@@ -119,7 +120,7 @@ static void wait_for(struct etcd_stream *stream, struct str key, int64_t revisio
     etcd_watchers_create(watchers, &watch);
 }
 
-static void win(struct etcd_stream *stream, struct coord_header header)
+static void win(struct etcd_stream *stream, struct keyspace_header header)
 {
     const struct contest *contest = stream->state;
     const struct contender *own = &contest->contender;
@@ -129,7 +130,7 @@ static void win(struct etcd_stream *stream, struct coord_header header)
     etcd_stream_finish(stream, GRPC_OK, STR(""));
 }
 
-static void take_place(struct etcd_stream *stream, const struct coord_txn_response *answer)
+static void take_place(struct etcd_stream *stream, const struct keyspace_txn_response *answer)
 {
     struct contest *contest = stream->state;
     struct contest_place place = contest_place_of(&contest->contender, answer);
@@ -157,8 +158,8 @@ static void take_answer(struct etcd_stream *stream)
 {
     struct contest *contest = stream->state;
     union {
-        struct coord_lease_response lease;
-        struct coord_txn_response txn;
+        struct keyspace_lease_response lease;
+        struct keyspace_txn_response txn;
     } answer;
     bool is_answered = etcd_stream_answer(stream, &answer);
     contest->tries = is_answered ? 0 : contest->tries + 1;

@@ -20,7 +20,7 @@ struct etcd_leader_key {
     int64_t lease;
 };
 struct etcd_contest_response {
-    struct coord_header header;
+    struct keyspace_header header;
     struct etcd_leader_key leader;
 };
 extern const struct etcd_stream_type etcd_contest;

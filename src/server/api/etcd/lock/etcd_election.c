@@ -5,8 +5,8 @@
 #include "server/api/etcd/lock/etcd_contest.h"
 
 struct leader_response {
-    struct coord_header header;
-    struct coord_kv kv;
+    struct keyspace_header header;
+    struct keyspace_kv kv;
 };
 struct change {
     struct etcd_leader_key *leader;
@@ -72,7 +72,7 @@ static bool proclaims(const struct etcd_stream *stream)
 
 static void answer_change(struct etcd_stream *stream)
 {
-    struct coord_txn_response answer;
+    struct keyspace_txn_response answer;
     if (!etcd_stream_answer(stream, &answer)) {
         etcd_contest_fail(stream);
     } else if (proclaims(stream) && !answer.succeeded) {
@@ -115,7 +115,7 @@ struct observer {
 };
 enum { WATCH_ID = 1 };
 
-static void tell_leader(struct etcd_stream *stream, int64_t revision, const struct coord_kv *kv)
+static void tell_leader(struct etcd_stream *stream, int64_t revision, const struct keyspace_kv *kv)
 {
     struct observer *observer = stream->state;
     buf_clear(&observer->leader);
@@ -147,7 +147,7 @@ static void on_watch(struct etcd_stream *stream, struct watch_response *response
 static void take_leader(struct etcd_stream *stream)
 {
     struct observer *observer = stream->state;
-    struct coord_range_response answer;
+    struct keyspace_range_response answer;
     if (!etcd_stream_answer(stream, &answer)) {
         observer->must_read = stream->answer.code == GRPC_OUT_OF_RANGE && observer->read_at != 0;
         observer->read_at = 0; /* that revision was compacted */
@@ -187,7 +187,7 @@ static void observe_turn(struct etcd_stream *stream)
     etcd_watchers_deliver(&observer->watchers);
     if (!observer->must_read || etcd_stream_is_busy(stream))
         return;
-    struct coord_range holder = contest_holder(&observer->names);
+    struct keyspace_range holder = contest_holder(&observer->names);
     holder.revision = observer->read_at;
     observer->must_read = false;
     watch_cancel(&observer->watchers.all, WATCH_ID);

@@ -17,12 +17,12 @@ static const struct wire_message lock_response =
                WIRE_FIELD(2, BYTES, leader.key, "key"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_delete
+#define WIRE_TYPE struct keyspace_delete
 static const struct wire_message unlock_request =
     WIRE_TABLE("v3lockpb.UnlockRequest", WIRE_FIELD(1, BYTES, key, "key"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_delete_response
+#define WIRE_TYPE struct keyspace_delete_response
 static const struct wire_message unlock_response =
     WIRE_TABLE("v3lockpb.UnlockResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
 #undef WIRE_TYPE
@@ -39,7 +39,7 @@ static const struct etcd_method methods[] = {
      RULE_KEY_DELETE,
      &unlock_request,
      &unlock_response,
-     COORD_DELETE,
-     ETCD_COORD_WRITE("KEY_DELETE")},
+     KEYSPACE_DELETE,
+     ETCD_KEYSPACE_WRITE("KEY_DELETE")},
 };
 const struct etcd_service etcd_lock_service = {methods, COUNTOF(methods)};

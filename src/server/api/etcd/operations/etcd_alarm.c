@@ -11,11 +11,11 @@ enum { ACTION_GET, ACTION_ACTIVATE, ACTION_DEACTIVATE };
 
 struct alarm_request {
     int32_t action;
-    struct coord_alarm alarm;
+    struct keyspace_alarm alarm;
 };
 struct alarm_response {
-    struct coord_header header;
-    struct coord_alarms alarms;
+    struct keyspace_header header;
+    struct keyspace_alarms alarms;
 };
 
 static const struct wire_enum actions =
@@ -30,7 +30,7 @@ static const struct wire_message request_message =
                WIRE_CHOICE(3, ENUM, alarm.type, "alarm", types));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_alarm
+#define WIRE_TYPE struct keyspace_alarm
 static const struct wire_message alarm_message =
     WIRE_TABLE("etcdserverpb.AlarmMember", WIRE_FIELD(1, UINT64, member_id, "memberID"),
                WIRE_CHOICE(2, ENUM, type, "alarm", types));
@@ -48,24 +48,24 @@ const char *etcd__alarm_name(int32_t type)
     return types.values[type];
 }
 
-status etcd__alarms(struct coord_context *context, const struct node_status *node,
-                    struct coord_alarms *out)
+status etcd__alarms(struct keyspace_context *context, const struct node_status *node,
+                    struct keyspace_alarms *out)
 {
-    TRY(coord_alarms_read(context, node->member_count, out));
+    TRY(keyspace_alarms_read(context, node->member_count, out));
     for (size_t i = 0; i < node->member_count; i++) {
         const struct node_member_status *member = &node->members[i];
-        const struct coord_alarm full = {member->public_id, COORD_ALARM_NOSPACE};
+        const struct keyspace_alarm full = {member->public_id, KEYSPACE_ALARM_NOSPACE};
         if ((member->is_self ? node->disk_full : member->disk_full) &&
-            coord_alarm_find(out, full) == out->count)
+            keyspace_alarm_find(out, full) == out->count)
             out->items[out->count++] = full;
     }
     return OK;
 }
 
-static status set_revision(struct coord_context *context, struct alarm_response *response)
+static status set_revision(struct keyspace_context *context, struct alarm_response *response)
 {
-    struct coord_revisions revisions;
-    TRY(coord_revisions(context->view, context->diag, &revisions));
+    struct keyspace_revisions revisions;
+    TRY(keyspace_revisions(context->view, context->diag, &revisions));
     response->header.revision = revisions.newest;
     return OK;
 }
@@ -74,16 +74,16 @@ static status list_alarms(struct etcd_call *call, struct access_context *access)
 {
     const struct alarm_request *request = call->change.request;
     struct alarm_response *response = call->change.response;
-    struct coord_context context = {
+    struct keyspace_context context = {
         .view = access->catalog.view, .arena = call->exchange->arena, .diag = &call->diag};
     struct node_status *node = NULL;
-    struct coord_alarms all;
+    struct keyspace_alarms all;
     TRY(access_check_rule(access, NULL, NULL));
     TRY(etcd__node_status(call, &node));
     TRY(etcd__alarms(&context, node, &all));
     response->alarms.items = all.items;
     for (size_t i = 0; i < all.count; i++)
-        if (request->alarm.type == COORD_ALARM_NONE || request->alarm.type == all.items[i].type)
+        if (request->alarm.type == KEYSPACE_ALARM_NONE || request->alarm.type == all.items[i].type)
             all.items[response->alarms.count++] = all.items[i];
     return set_revision(&context, response);
 }
@@ -95,11 +95,11 @@ static status apply(struct command *command, struct command_context *context)
     struct alarm_response *response = change->response;
     bool raises = request->action == ACTION_ACTIVATE;
     bool was_raised = false;
-    TRY(set_revision(&context->coord, response));
-    if (request->alarm.type == COORD_ALARM_NONE)
+    TRY(set_revision(&context->keyspace, response));
+    if (request->alarm.type == KEYSPACE_ALARM_NONE)
         return OK;
-    TRY(coord_alarm_set(&context->coord, request->alarm, raises, &was_raised));
-    response->alarms = (struct coord_alarms){&request->alarm, raises || was_raised ? 1 : 0};
+    TRY(keyspace_alarm_set(&context->keyspace, request->alarm, raises, &was_raised));
+    response->alarms = (struct keyspace_alarms){&request->alarm, raises || was_raised ? 1 : 0};
     return OK;
 }
 

@@ -6,7 +6,7 @@
 #include "server/api/etcd/operations/etcd_operations.h"
 
 struct etcd_member_list {
-    struct coord_header header;
+    struct keyspace_header header;
     struct etcd_members members;
 };
 

@@ -16,7 +16,7 @@ struct hash_request {
     int64_t revision;
 };
 struct hash_response {
-    struct coord_header header;
+    struct keyspace_header header;
     uint32_t hash;
     int64_t compact_revision;
     int64_t hash_revision;
@@ -43,15 +43,16 @@ struct hashing {
     struct etcd_call *call;
     int64_t revision; /* 0 or less: the newest */
     struct pool_job job;
-    struct coord_visitor visitor;
+    struct keyspace_visitor visitor;
     struct buf message;
     uint32_t crc;
 };
 
-static status add_change(struct coord_visitor *visitor, const struct coord_kv *kv, bool is_deletion)
+static status add_change(struct keyspace_visitor *visitor, const struct keyspace_kv *kv,
+                         bool is_deletion)
 {
     struct hashing *self = CONTAINER_OF(visitor, struct hashing, visitor);
-    const struct coord_kv stored = is_deletion ? (struct coord_kv){.key = kv->key} : *kv;
+    const struct keyspace_kv stored = is_deletion ? (struct keyspace_kv){.key = kv->key} : *kv;
     char place[PLACE_BYTES + 1] = {[8] = '_', [PLACE_BYTES] = 't'};
     for (size_t i = 0; i < 8; i++) {
         place[7 - i] = (char)((uint64_t)kv->mod_revision >> (8 * i));
@@ -67,15 +68,15 @@ static status add_change(struct coord_visitor *visitor, const struct coord_kv *k
     return OK;
 }
 
-static status hash_view(struct hashing *self, struct coord_context *context)
+static status hash_view(struct hashing *self, struct keyspace_context *context)
 {
     struct hash_response *response = self->call->change.response;
-    struct coord_revisions revisions;
-    TRY(coord_revisions(context->view, context->diag, &revisions));
+    struct keyspace_revisions revisions;
+    TRY(keyspace_revisions(context->view, context->diag, &revisions));
     int64_t revision = self->revision > 0 ? self->revision : revisions.newest;
     buf_init(&self->message, context->arena, ETCD_MESSAGE_BYTES_MAX);
     self->crc = crc32c(0, STR("key"));
-    TRY(coord_history_visit(context, revision, &self->visitor));
+    TRY(keyspace_history_visit(context, revision, &self->visitor));
     *response = (struct hash_response){.header = {.revision = revisions.newest},
                                        .hash = self->crc,
                                        .compact_revision = revisions.compacted,
@@ -89,12 +90,12 @@ static status work(struct pool_job *job)
     struct etcd_call *call = self->call;
     struct kv_snapshot *snapshot = NULL;
     TRY(node_read(call->etcd->node, &call->diag, &snapshot));
-    struct coord_context context = {
+    struct keyspace_context context = {
         .view = &snapshot->reader, .arena = call->exchange->arena, .diag = &call->diag};
     status result = hash_view(self, &context);
     kv_snapshot_close(snapshot);
-    call->change.refusal = (struct grpc_error){(enum grpc_code)coord_error_grpc(context.error),
-                                               coord_error_text(context.error)};
+    call->change.refusal = (struct grpc_error){(enum grpc_code)keyspace_error_grpc(context.error),
+                                               keyspace_error_text(context.error)};
     return result;
 }
 

@@ -11,7 +11,7 @@ struct downgrade_info {
     struct str target_version;
 };
 struct etcd_status {
-    struct coord_header header;
+    struct keyspace_header header;
     struct str version;
     int64_t db_size;
     uint64_t leader;
@@ -48,10 +48,10 @@ static const struct wire_message etcd_status_response = WIRE_TABLE(
     WIRE_SUB(13, MESSAGE, downgrade_info, "downgradeInfo", downgrade_info));
 #undef WIRE_TYPE
 
-static status list_errors(struct coord_context *context, const struct node_status *node,
+static status list_errors(struct keyspace_context *context, const struct node_status *node,
                           struct etcd_texts *out)
 {
-    struct coord_alarms alarms;
+    struct keyspace_alarms alarms;
     TRY(etcd__alarms(context, node, &alarms));
     TRY(ALLOCATE(context->arena, out->items, alarms.count + 1, context->diag));
     if (node->leader_id == 0)
@@ -67,13 +67,13 @@ static status read_status(struct etcd_call *call, struct access_context *access)
 {
     uint64_t quota_bytes = call->etcd->options.quota_bytes;
     struct etcd_status *answer = call->change.response;
-    struct coord_context context = {
+    struct keyspace_context context = {
         .view = access->catalog.view, .arena = call->exchange->arena, .diag = &call->diag};
-    struct coord_revisions revisions;
+    struct keyspace_revisions revisions;
     struct node_status *node = NULL;
     TRY(access_check_rule(access, NULL, NULL));
     TRY(etcd__node_status(call, &node));
-    TRY(coord_revisions(context.view, context.diag, &revisions));
+    TRY(keyspace_revisions(context.view, context.diag, &revisions));
     *answer = (struct etcd_status){
         .header = {.revision = revisions.newest},
         .version = STR(ETCD_VERSION "+tarn-" TARN_VERSION),
@@ -105,7 +105,7 @@ struct downgrade_request {
     struct str version;
 };
 struct downgrade_response {
-    struct coord_header header;
+    struct keyspace_header header;
     struct str version;
 };
 

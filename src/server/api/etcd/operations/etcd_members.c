@@ -21,7 +21,7 @@ struct member_request {
     bool is_learner;
 };
 struct member_response {
-    struct coord_header header;
+    struct keyspace_header header;
     struct etcd_member member;
     struct etcd_members members;
 };

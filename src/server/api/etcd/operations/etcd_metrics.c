@@ -131,7 +131,7 @@ static void write_renamed(struct scrape *self)
 /* --- the keys --- */
 
 /* However often it is asked, counting takes a hundredth of one thread's time at most. */
-static uint64_t count_keys(struct etcd *etcd, struct coord_context *context)
+static uint64_t count_keys(struct etcd *etcd, struct keyspace_context *context)
 {
     uint64_t begin_ns = etcd->env->ops->monotonic_ns(etcd->env);
     uint64_t due_ns = atomic_load(&etcd->key_count_due_ns);
@@ -139,7 +139,7 @@ static uint64_t count_keys(struct etcd *etcd, struct coord_context *context)
     if (begin_ns < due_ns ||
         !atomic_compare_exchange_strong(&etcd->key_count_due_ns, &due_ns, UINT64_MAX))
         return atomic_load(&etcd->key_count);
-    if (is_ok(coord_count_keys(context, &count)))
+    if (is_ok(keyspace_count_keys(context, &count)))
         atomic_store(&etcd->key_count, (uint64_t)count);
     uint64_t took_ns = etcd->env->ops->monotonic_ns(etcd->env) - begin_ns;
     atomic_store(&etcd->key_count_due_ns, begin_ns + took_ns * COUNT_PAUSE);
@@ -150,11 +150,11 @@ static uint64_t count_keys(struct etcd *etcd, struct coord_context *context)
 static void write_keys(struct scrape *self)
 {
     struct kv_snapshot *snapshot = NULL;
-    struct coord_revisions revisions;
+    struct keyspace_revisions revisions;
     if (!is_ok(node_read_applied(self->etcd->node, NULL, &snapshot)))
         return;
-    struct coord_context context = {.view = &snapshot->reader, .arena = self->exchange->arena};
-    if (is_ok(coord_revisions(context.view, NULL, &revisions))) {
+    struct keyspace_context context = {.view = &snapshot->reader, .arena = self->exchange->arena};
+    if (is_ok(keyspace_revisions(context.view, NULL, &revisions))) {
         const struct sample samples[] = {
             {"etcd_debugging_mvcc_keys_total", "gauge", count_keys(self->etcd, &context),
              "Keys that exist."},

@@ -34,8 +34,8 @@ bool etcd__is_learner(const struct node_status *node, uint64_t id);
 status etcd__node_status(struct etcd_call *call, struct node_status **out);
 
 /* etcd_alarm.c: the raised alarms, and NOSPACE for each member whose disk is full. */
-status etcd__alarms(struct coord_context *context, const struct node_status *node,
-                    struct coord_alarms *out);
+status etcd__alarms(struct keyspace_context *context, const struct node_status *node,
+                    struct keyspace_alarms *out);
 const char *etcd__alarm_name(int32_t type);
 
 /* etcd_metrics.c: answers GET /metrics. */

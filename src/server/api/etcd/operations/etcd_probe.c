@@ -15,7 +15,7 @@ struct probe {
     struct etcd *etcd;
     unsigned checks;                  /* a bit for each that is asked for; 0: /health */
     const char *trouble[CHECK_COUNT]; /* NULL: it passes */
-    struct coord_alarms alarms;
+    struct keyspace_alarms alarms;
     struct node_status node;
     struct api_read read;
     struct diag diag;
@@ -68,7 +68,7 @@ static void look(struct probe *probe, struct arena *arena)
     node_status(probe->etcd->node, &probe->node);
     status result = node_read_applied(probe->etcd->node, NULL, &snapshot);
     if (is_ok(result)) {
-        struct coord_context context = {.view = &snapshot->reader, .arena = arena};
+        struct keyspace_context context = {.view = &snapshot->reader, .arena = arena};
         result = etcd__alarms(&context, &probe->node, &probe->alarms);
         kv_snapshot_close(snapshot);
     }
@@ -80,7 +80,7 @@ static void look(struct probe *probe, struct arena *arena)
     if (probe->node.is_waiting && probe->checks == LIVE_CHECKS)
         probe->trouble[SERIALIZABLE_READ] = NULL;
     for (size_t i = 0; i < probe->alarms.count; i++)
-        if (probe->alarms.items[i].type == COORD_ALARM_CORRUPT)
+        if (probe->alarms.items[i].type == KEYSPACE_ALARM_CORRUPT)
             probe->trouble[DATA_CORRUPTION] = "alarm activated: CORRUPT";
     if (etcd__is_learner(&probe->node, probe->node.node_id))
         probe->trouble[NON_LEARNER] = "not supported for learner";
@@ -95,9 +95,10 @@ static bool is_serializable(const struct http_exchange *exchange)
 static struct str health_reason(const struct probe *probe, struct http_exchange *exchange)
 {
     for (size_t i = 0; i < probe->alarms.count; i++) {
-        const struct coord_alarm *alarm = &probe->alarms.items[i];
+        const struct keyspace_alarm *alarm = &probe->alarms.items[i];
         if (!has_parameter(exchange->query, "exclude", etcd__alarm_name(alarm->type)))
-            return alarm->type == COORD_ALARM_NOSPACE ? STR("ALARM NOSPACE") : STR("ALARM CORRUPT");
+            return alarm->type == KEYSPACE_ALARM_NOSPACE ? STR("ALARM NOSPACE")
+                                                         : STR("ALARM CORRUPT");
     }
     if (probe->node.leader_id == 0 && !is_serializable(exchange))
         return STR("RAFT NO LEADER");

@@ -18,7 +18,7 @@
 
 enum { REVISION_SIZE = 17, STEP_BYTES = 1 << 20, MEMORY_BYTES = 128 << 20 };
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message lease_message =
     WIRE_TABLE("leasepb.Lease", WIRE_FIELD(1, INT64, id, "ID"), WIRE_FIELD(2, INT64, ttl, "TTL"));
 #undef WIRE_TYPE
@@ -52,7 +52,7 @@ static status damaged(struct diag *diag, const char *what)
 static status read_record(void *context, struct str key, struct str value)
 {
     struct reading *reading = context;
-    struct coord_record record = {.is_deletion = key.size == REVISION_SIZE + 1};
+    struct keyspace_record record = {.is_deletion = key.size == REVISION_SIZE + 1};
     bool has_form = record.is_deletion ? key.data[REVISION_SIZE] == 't' : key.size == REVISION_SIZE;
     if (!has_form || key.data[8] != '_' || key_read_u64(key, 9) > UINT32_MAX ||
         !is_ok(wire_decode(&etcd_key_value, value, &reading->arena, NULL, &record.kv)))
@@ -68,7 +68,7 @@ static status read_record(void *context, struct str key, struct str value)
 static status read_lease(void *context, struct str key, struct str value)
 {
     struct reading *reading = context;
-    struct coord_lease lease;
+    struct keyspace_lease lease;
     if (!is_ok(wire_decode(&lease_message, value, &reading->arena, NULL, &lease)) ||
         key.size != 8 || key_read_u64(key, 0) != (uint64_t)lease.id || lease.id == 0)
         return damaged(reading->diag, "a lease");
@@ -127,18 +127,18 @@ status etcd_file_each_auth(const struct etcd_file *file, struct etcd_file_auth_v
 struct survey {
     struct etcd_file_visitor visitor;
     struct etcd_file file;
-    struct coord_context context;
+    struct keyspace_context context;
 };
 
-static status survey_record(struct etcd_file_visitor *self, const struct coord_record *record)
+static status survey_record(struct etcd_file_visitor *self, const struct keyspace_record *record)
 {
     struct survey *survey = CONTAINER_OF(self, struct survey, visitor);
     survey->file.records++;
     survey->file.revision = record->kv.mod_revision;
-    return coord_import_check(&survey->context, record);
+    return keyspace_import_check(&survey->context, record);
 }
 
-static status survey_lease(struct etcd_file_visitor *self, struct coord_lease lease)
+static status survey_lease(struct etcd_file_visitor *self, struct keyspace_lease lease)
 {
     (void)lease;
     CONTAINER_OF(self, struct survey, visitor)->file.leases++;
@@ -209,8 +209,8 @@ enum stage { STAGE_BEGIN, STAGE_RECORDS, STAGE_LEASES, STAGE_CHECKSUM };
 
 struct etcd_file_writer {
     struct arena arena; /* of one pass */
-    struct coord_context context;
-    struct coord_dump dump;
+    struct keyspace_context context;
+    struct keyspace_dump dump;
     enum stage stage;
     struct bolt_writer *bolt;
     struct buf pages;
@@ -228,7 +228,8 @@ status etcd_file_writer_open(struct kv_reader *view, struct diag *diag,
     if (writer == NULL)
         return FAIL(diag, NOMEM, "could not allocate the writer of a snapshot");
     arena_init(&writer->arena, allocator_heap(), MEMORY_BYTES);
-    writer->context = (struct coord_context){.view = view, .arena = &writer->arena, .diag = diag};
+    writer->context =
+        (struct keyspace_context){.view = view, .arena = &writer->arena, .diag = diag};
     status result = digest_stream_open(diag, &writer->digest);
     if (is_ok(result))
         *out = writer;
@@ -293,9 +294,9 @@ static status begin_pass(struct etcd_file_writer *writer)
 
 static status write_record(struct etcd_file_writer *writer)
 {
-    struct coord_record record;
+    struct keyspace_record record;
     bool found = false;
-    TRY(coord_dump_record(&writer->context, &writer->dump, &record, &found));
+    TRY(keyspace_dump_record(&writer->context, &writer->dump, &record, &found));
     if (!found) {
         end_list(writer, STR("key"), STAGE_LEASES);
         return OK;
@@ -303,7 +304,7 @@ static status write_record(struct etcd_file_writer *writer)
     struct key key = revision_key(record.kv.mod_revision, record.kv.sub);
     if (record.is_deletion) {
         key_byte(&key, 't');
-        record.kv = (struct coord_kv){.key = record.kv.key};
+        record.kv = (struct keyspace_kv){.key = record.kv.key};
     }
     return put_message(writer, &key, &etcd_key_value, &record.kv);
 }
@@ -311,8 +312,8 @@ static status write_record(struct etcd_file_writer *writer)
 /* Changes that are compacted and not yet cleaned stay in the file until etcd compacts again. */
 static status write_rest(struct etcd_file_writer *writer)
 {
-    struct coord_revisions state;
-    TRY(coord_revisions(writer->context.view, writer->context.diag, &state));
+    struct keyspace_revisions state;
+    TRY(keyspace_revisions(writer->context.view, writer->context.diag, &state));
     struct key compacted = revision_key(state.compacted, 0);
     bolt_end_bucket(writer->bolt, STR("members"));
     bolt_end_bucket(writer->bolt, STR("members_removed"));
@@ -332,10 +333,10 @@ static status write_rest(struct etcd_file_writer *writer)
 
 static status write_lease(struct etcd_file_writer *writer)
 {
-    struct coord_lease lease;
+    struct keyspace_lease lease;
     struct key key = {.size = 0};
     bool found = false;
-    TRY(coord_dump_lease(&writer->context, &writer->dump, &lease, &found));
+    TRY(keyspace_dump_lease(&writer->context, &writer->dump, &lease, &found));
     if (!found) {
         end_list(writer, STR("lease"), STAGE_CHECKSUM);
         return write_rest(writer);

@@ -25,8 +25,8 @@ status etcd_file_open(struct str bytes, struct diag *diag, struct etcd_file *out
 
 /* What the functions get is borrowed from the file. */
 struct etcd_file_visitor {
-    status (*record)(struct etcd_file_visitor *self, const struct coord_record *record);
-    status (*lease)(struct etcd_file_visitor *self, struct coord_lease lease);
+    status (*record)(struct etcd_file_visitor *self, const struct keyspace_record *record);
+    status (*lease)(struct etcd_file_visitor *self, struct keyspace_lease lease);
 };
 /* All records in order, then all leases. */
 status etcd_file_each(const struct etcd_file *file, struct etcd_file_visitor *visitor,

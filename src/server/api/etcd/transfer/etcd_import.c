@@ -7,18 +7,18 @@
 #include "server/api/etcd/etcd_call.h"
 #include "server/api/etcd/etcd_keeper.h"
 
-#define WIRE_TYPE struct coord_record
+#define WIRE_TYPE struct keyspace_record
 static const struct wire_message record = WIRE_TABLE(
     "tarn.ImportRecord", WIRE_FIELD(1, BOOL, is_deletion, "is_deletion"),
     WIRE_SUB(2, MESSAGE, kv, "kv", etcd_key_value), WIRE_FIELD(3, UINT32, kv.sub, "sub"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_lease
+#define WIRE_TYPE struct keyspace_lease
 static const struct wire_message lease = WIRE_TABLE(
     "tarn.ImportLease", WIRE_FIELD(1, INT64, id, "ID"), WIRE_FIELD(2, INT64, ttl, "TTL"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_import
+#define WIRE_TYPE struct keyspace_import
 const struct wire_message etcd_import_request = WIRE_TABLE(
     "tarn.ImportRequest", WIRE_FIELD(1, UINT64, id, "id"), WIRE_FIELD(2, UINT64, step, "step"),
     WIRE_FIELD(3, INT64, revision, "revision"), WIRE_FIELD(4, INT64, compacted, "compacted"),
@@ -36,8 +36,8 @@ static const struct wire_message response =
 
 static status authorize(struct command *command, struct access_context *access)
 {
-    const struct coord_request all = {COORD_DELETE,
-                                      .remove = {STR(""), STR("\0"), .prev_kv = true}};
+    const struct keyspace_request all = {KEYSPACE_DELETE,
+                                         .remove = {STR(""), STR("\0"), .prev_kv = true}};
     (void)command;
     return access_check_keys(access, &all);
 }
@@ -46,10 +46,11 @@ static status apply(struct command *command, struct command_context *context)
 {
     struct etcd_change *change = command->user;
     struct response *answer = change->response;
-    context->coord.time = etcd_keeper_time(change->etcd->keeper);
-    status result = coord_import(&context->coord, change->request, &answer->again);
-    change->refusal = (struct grpc_error){(enum grpc_code)coord_error_grpc(context->coord.error),
-                                          coord_error_text(context->coord.error)};
+    context->keyspace.time = etcd_keeper_time(change->etcd->keeper);
+    status result = keyspace_import(&context->keyspace, change->request, &answer->again);
+    change->refusal =
+        (struct grpc_error){(enum grpc_code)keyspace_error_grpc(context->keyspace.error),
+                            keyspace_error_text(context->keyspace.error)};
     return result;
 }
 

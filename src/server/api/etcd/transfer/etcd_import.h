@@ -8,5 +8,5 @@
 
 #define ETCD_IMPORT_GATEWAY "tarn/import"
 
-/* A struct coord_import. The answer has `again` (restore.h). */
+/* A struct keyspace_import. The answer has `again` (restore.h). */
 extern const struct wire_message etcd_import_request;

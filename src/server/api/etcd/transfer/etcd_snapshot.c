@@ -61,7 +61,7 @@ static void catch_up(struct etcd_stream *stream, uint64_t now_ns)
 
 static status check_access(struct etcd_stream *stream, struct kv_snapshot *snapshot)
 {
-    const struct coord_request all = {COORD_RANGE, .range = {STR(""), STR("\0")}};
+    const struct keyspace_request all = {KEYSPACE_RANGE, .range = {STR(""), STR("\0")}};
     struct access_context access;
     status result = checking_begin(stream->etcd->checking, stream->exchange, snapshot,
                                    RULE_KEY_SNAPSHOT, &stream->diag, &access);
@@ -76,8 +76,8 @@ static status open_writer(struct etcd_stream *stream)
     struct sending *sending = stream->state;
     TRY(node_read(stream->etcd->node, &stream->diag, &sending->snapshot));
     TRY(check_access(stream, sending->snapshot));
-    struct coord_context context = {.view = &sending->snapshot->reader, .diag = &stream->diag};
-    TRY(coord_check_complete(&context));
+    struct keyspace_context context = {.view = &sending->snapshot->reader, .diag = &stream->diag};
+    TRY(keyspace_check_complete(&context));
     sending->is_counted = true;
     if (atomic_fetch_add(&stream->etcd->snapshots, 1) >= SNAPSHOTS_MAX)
         return FAIL(&stream->diag, EXHAUSTED, "%d snapshots are being sent already", SNAPSHOTS_MAX);

@@ -121,10 +121,10 @@ static const struct grpc_error errors[] = {
 static status finish(struct etcd_change *change, struct access_context *access, status result)
 {
     struct etcd_auth_response *response = change->response;
-    struct coord_revisions revisions;
+    struct keyspace_revisions revisions;
     change->refusal = errors[response->users.error];
     TRY(result);
-    TRY(coord_revisions(access->catalog.view, access->catalog.diag, &revisions));
+    TRY(keyspace_revisions(access->catalog.view, access->catalog.diag, &revisions));
     response->header.revision = revisions.newest;
     return OK;
 }

@@ -167,13 +167,13 @@ static void check_token(struct http_exchange *exchange)
     struct etcd_call *call = exchange->user;
     struct etcd_auth_response *response = call->change.response;
     struct access_context access = {.is_enforced = true};
-    struct coord_revisions revisions = {.newest = 0};
+    struct keyspace_revisions revisions = {.newest = 0};
     call->result = call->read.result;
     if (is_ok(call->result))
         call->result = checking_begin(call->etcd->checking, exchange, call->read.snapshot,
                                       call->method->rule, &call->diag, &access);
     if (is_ok(call->result))
-        call->result = coord_revisions(access.catalog.view, &call->diag, &revisions);
+        call->result = keyspace_revisions(access.catalog.view, &call->diag, &revisions);
     response->header.revision = revisions.newest;
     if (call->result.code == STATUS_UNAUTHENTICATED ||
         (is_ok(call->result) && exchange->caller->proof == PROOF_NONE))

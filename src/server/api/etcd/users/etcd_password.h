@@ -14,7 +14,7 @@ struct etcd_auth_request {
     struct str hashed;
 };
 struct etcd_auth_response {
-    struct coord_header header;
+    struct keyspace_header header;
     struct users_answer users;
     struct str token;
 };

@@ -7,14 +7,14 @@
 
 /* --- parts --- */
 
-#define WIRE_TYPE struct coord_header
+#define WIRE_TYPE struct keyspace_header
 const struct wire_message etcd_header = WIRE_TABLE(
     "etcdserverpb.ResponseHeader", WIRE_FIELD(1, UINT64, cluster_id, "cluster_id"),
     WIRE_FIELD(2, UINT64, member_id, "member_id"), WIRE_FIELD(3, INT64, revision, "revision"),
     WIRE_FIELD(4, UINT64, raft_term, "raft_term"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_kv
+#define WIRE_TYPE struct keyspace_kv
 const struct wire_message etcd_key_value = WIRE_TABLE(
     "mvccpb.KeyValue", WIRE_FIELD(1, BYTES, key, "key"),
     WIRE_FIELD(2, INT64, create_revision, "create_revision"),
@@ -28,7 +28,7 @@ static const struct wire_enum sort_order =
     WIRE_VALUES("etcdserverpb.RangeRequest.SortOrder", "NONE", "ASCEND", "DESCEND");
 static const struct wire_enum sort_target =
     WIRE_VALUES("etcdserverpb.RangeRequest.SortTarget", "KEY", "VERSION", "CREATE", "MOD", "VALUE");
-#define WIRE_TYPE struct coord_range
+#define WIRE_TYPE struct keyspace_range
 const struct wire_message etcd_range_request = WIRE_TABLE(
     "etcdserverpb.RangeRequest", WIRE_FIELD(1, BYTES, key, "key"),
     WIRE_FIELD(2, BYTES, range_end, "range_end"), WIRE_FIELD(3, INT64, limit, "limit"),
@@ -43,7 +43,7 @@ const struct wire_message etcd_range_request = WIRE_TABLE(
     WIRE_FIELD(13, INT64, max_create_revision, "max_create_revision"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_put
+#define WIRE_TYPE struct keyspace_put
 const struct wire_message etcd_put_request = WIRE_TABLE(
     "etcdserverpb.PutRequest", WIRE_FIELD(1, BYTES, key, "key"),
     WIRE_FIELD(2, BYTES, value, "value"), WIRE_FIELD(3, INT64, lease, "lease"),
@@ -51,7 +51,7 @@ const struct wire_message etcd_put_request = WIRE_TABLE(
     WIRE_FIELD(6, BOOL, ignore_lease, "ignore_lease"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_delete
+#define WIRE_TYPE struct keyspace_delete
 const struct wire_message etcd_delete_request = WIRE_TABLE(
     "etcdserverpb.DeleteRangeRequest", WIRE_FIELD(1, BYTES, key, "key"),
     WIRE_FIELD(2, BYTES, range_end, "range_end"), WIRE_FIELD(3, BOOL, prev_kv, "prev_kv"));
@@ -61,34 +61,35 @@ static const struct wire_enum result =
     WIRE_VALUES("etcdserverpb.Compare.CompareResult", "EQUAL", "GREATER", "LESS", "NOT_EQUAL");
 static const struct wire_enum target =
     WIRE_VALUES("etcdserverpb.Compare.CompareTarget", "VERSION", "CREATE", "MOD", "VALUE", "LEASE");
-#define WIRE_TYPE struct coord_compare
+#define WIRE_TYPE struct keyspace_compare
 static const struct wire_message compare = WIRE_TABLE(
     "etcdserverpb.Compare", WIRE_CHOICE(1, ENUM, result, "result", result),
     WIRE_CHOICE(2, ENUM, target, "target", target), WIRE_FIELD(3, BYTES, key, "key"),
-    WIRE_CASE(4, INT64, number, "version", NULL, given, 1 + COORD_COMPARE_VERSION),
-    WIRE_CASE(5, INT64, number, "create_revision", NULL, given, 1 + COORD_COMPARE_CREATE),
-    WIRE_CASE(6, INT64, number, "mod_revision", NULL, given, 1 + COORD_COMPARE_MOD),
-    WIRE_CASE(7, BYTES, value, "value", NULL, given, 1 + COORD_COMPARE_VALUE),
-    WIRE_CASE(8, INT64, number, "lease", NULL, given, 1 + COORD_COMPARE_LEASE),
+    WIRE_CASE(4, INT64, number, "version", NULL, given, 1 + KEYSPACE_COMPARE_VERSION),
+    WIRE_CASE(5, INT64, number, "create_revision", NULL, given, 1 + KEYSPACE_COMPARE_CREATE),
+    WIRE_CASE(6, INT64, number, "mod_revision", NULL, given, 1 + KEYSPACE_COMPARE_MOD),
+    WIRE_CASE(7, BYTES, value, "value", NULL, given, 1 + KEYSPACE_COMPARE_VALUE),
+    WIRE_CASE(8, INT64, number, "lease", NULL, given, 1 + KEYSPACE_COMPARE_LEASE),
     WIRE_FIELD(64, BYTES, range_end, "range_end"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_request
+#define WIRE_TYPE struct keyspace_request
 static const struct wire_message op = WIRE_TABLE(
     "etcdserverpb.RequestOp",
-    WIRE_CASE(1, MESSAGE, range, "request_range", &etcd_range_request, kind, COORD_RANGE),
-    WIRE_CASE(2, MESSAGE, put, "request_put", &etcd_put_request, kind, COORD_PUT),
-    WIRE_CASE(3, MESSAGE, remove, "request_delete_range", &etcd_delete_request, kind, COORD_DELETE),
-    WIRE_CASE(4, MESSAGE, txn, "request_txn", &etcd_txn_request, kind, COORD_TXN));
+    WIRE_CASE(1, MESSAGE, range, "request_range", &etcd_range_request, kind, KEYSPACE_RANGE),
+    WIRE_CASE(2, MESSAGE, put, "request_put", &etcd_put_request, kind, KEYSPACE_PUT),
+    WIRE_CASE(3, MESSAGE, remove, "request_delete_range", &etcd_delete_request, kind,
+              KEYSPACE_DELETE),
+    WIRE_CASE(4, MESSAGE, txn, "request_txn", &etcd_txn_request, kind, KEYSPACE_TXN));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_txn
+#define WIRE_TYPE struct keyspace_txn
 const struct wire_message etcd_txn_request = WIRE_TABLE(
     "etcdserverpb.TxnRequest", WIRE_SUB(1, REPEATED, compare, "compare", compare),
     WIRE_SUB(2, REPEATED, success, "success", op), WIRE_SUB(3, REPEATED, failure, "failure", op));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_compact
+#define WIRE_TYPE struct keyspace_compact
 const struct wire_message etcd_compact_request =
     WIRE_TABLE("etcdserverpb.CompactionRequest", WIRE_FIELD(1, INT64, revision, "revision"),
                WIRE_FIELD(2, BOOL, physical, "physical"));
@@ -96,44 +97,44 @@ const struct wire_message etcd_compact_request =
 
 /* --- responses --- */
 
-#define WIRE_TYPE struct coord_range_response
+#define WIRE_TYPE struct keyspace_range_response
 const struct wire_message etcd_range_response =
     WIRE_TABLE("etcdserverpb.RangeResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
                WIRE_SUB(2, REPEATED, kvs, "kvs", etcd_key_value), WIRE_FIELD(3, BOOL, more, "more"),
                WIRE_FIELD(4, INT64, count, "count"));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_put_response
+#define WIRE_TYPE struct keyspace_put_response
 const struct wire_message etcd_put_response =
     WIRE_TABLE("etcdserverpb.PutResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
                WIRE_SUB(2, POINTER, prev_kv, "prev_kv", etcd_key_value));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_delete_response
+#define WIRE_TYPE struct keyspace_delete_response
 const struct wire_message etcd_delete_response = WIRE_TABLE(
     "etcdserverpb.DeleteRangeResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
     WIRE_FIELD(2, INT64, deleted, "deleted"),
     WIRE_SUB(3, REPEATED, prev_kvs, "prev_kvs", etcd_key_value));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_response
+#define WIRE_TYPE struct keyspace_response
 static const struct wire_message answer = WIRE_TABLE(
     "etcdserverpb.ResponseOp",
-    WIRE_CASE(1, MESSAGE, range, "response_range", &etcd_range_response, kind, COORD_RANGE),
-    WIRE_CASE(2, MESSAGE, put, "response_put", &etcd_put_response, kind, COORD_PUT),
+    WIRE_CASE(1, MESSAGE, range, "response_range", &etcd_range_response, kind, KEYSPACE_RANGE),
+    WIRE_CASE(2, MESSAGE, put, "response_put", &etcd_put_response, kind, KEYSPACE_PUT),
     WIRE_CASE(3, MESSAGE, remove, "response_delete_range", &etcd_delete_response, kind,
-              COORD_DELETE),
-    WIRE_CASE(4, MESSAGE, txn, "response_txn", &etcd_txn_response, kind, COORD_TXN));
+              KEYSPACE_DELETE),
+    WIRE_CASE(4, MESSAGE, txn, "response_txn", &etcd_txn_response, kind, KEYSPACE_TXN));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_txn_response
+#define WIRE_TYPE struct keyspace_txn_response
 const struct wire_message etcd_txn_response =
     WIRE_TABLE("etcdserverpb.TxnResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header),
                WIRE_FIELD(2, BOOL, succeeded, "succeeded"),
                WIRE_SUB(3, REPEATED, responses, "responses", answer));
 #undef WIRE_TYPE
 
-#define WIRE_TYPE struct coord_compact_response
+#define WIRE_TYPE struct keyspace_compact_response
 const struct wire_message etcd_compact_response = WIRE_TABLE(
     "etcdserverpb.CompactionResponse", WIRE_SUB(1, MESSAGE, header, "header", etcd_header));
 #undef WIRE_TYPE

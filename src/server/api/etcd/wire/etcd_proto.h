@@ -5,7 +5,7 @@
  * Every other service has its tables in its own file.
  */
 #include "server/api/etcd/wire/etcd_wire.h"
-#include "state/etcd/coord.h"
+#include "state/etcd/keyspace.h"
 
 struct etcd_texts {
     struct str *items;
@@ -13,13 +13,13 @@ struct etcd_texts {
 };
 /* A response that has nothing else. */
 struct etcd_bare_response {
-    struct coord_header header;
+    struct keyspace_header header;
 };
 
 extern const struct wire_message etcd_header;
 extern const struct wire_message etcd_key_value;
 
-/* Each is its member of a coord_request or coord_response. */
+/* Each is its member of a keyspace_request or keyspace_response. */
 extern const struct wire_message etcd_range_request;
 extern const struct wire_message etcd_put_request;
 extern const struct wire_message etcd_delete_request;

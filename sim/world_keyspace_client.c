@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * world_coord_client.c - what writers and sessions ask.
+ * world_keyspace_client.c - what writers and sessions ask.
  *
  * A session learns only from a renewal that its lease has ended. At times it renews too late, and
  * goes on meanwhile as if nothing had happened: so does a process that was paused.
  */
-#include "sim/world_coord_internal.h"
+#include "sim/world_keyspace_internal.h"
 
 static struct viewer *viewer_of(struct world *world, const struct session *session)
 {
-    return &world->coord->viewers[session - world->coord->sessions];
+    return &world->keyspace->viewers[session - world->keyspace->sessions];
 }
 
 /* --- answers --- */
@@ -17,10 +17,10 @@ static struct viewer *viewer_of(struct world *world, const struct session *sessi
 static void plan_renewal(struct world *world, struct session *session)
 {
     uint64_t ttl_ms = (uint64_t)session->ttl * 1000;
-    uint64_t dice = coord_below(world, 8);
-    uint64_t wait_ms = dice == 0   ? ttl_ms + coord_below(world, 1500)
-                       : dice == 1 ? ttl_ms - coord_below(world, 500)
-                                   : coord_below(world, ttl_ms / 3);
+    uint64_t dice = keyspace_below(world, 8);
+    uint64_t wait_ms = dice == 0   ? ttl_ms + keyspace_below(world, 1500)
+                       : dice == 1 ? ttl_ms - keyspace_below(world, 500)
+                                   : keyspace_below(world, ttl_ms / 3);
     session->renews_ns = world->now_ns + wait_ms * MS;
 }
 
@@ -44,8 +44,8 @@ static void take_place(struct world *world, struct session *session, const struc
     }
 }
 
-void coord_client_answered(struct world *world, const struct ask *ask, const struct ask_run *run,
-                           status result)
+void keyspace_client_answered(struct world *world, const struct ask *ask, const struct ask_run *run,
+                              status result)
 {
     struct session *session = ask->session;
     if (session == NULL)
@@ -77,7 +77,7 @@ static bool draw_contest(struct world *world, struct session *session, struct as
         ask->kind = session->state == SESSION_OUT ? ASK_ENTER : ASK_LOOK;
         return true;
     }
-    ask->kind = coord_below(world, 4) == 0 ? ASK_LEAVE : ASK_FENCED;
+    ask->kind = keyspace_below(world, 4) == 0 ? ASK_LEAVE : ASK_FENCED;
     if (ask->kind == ASK_LEAVE)
         session->state = SESSION_OUT;
     return true;
@@ -85,16 +85,16 @@ static bool draw_contest(struct world *world, struct session *session, struct as
 
 static bool draw_of_session(struct world *world, struct session *session, struct ask *ask)
 {
-    struct world_coord *coord = world->coord;
-    uint64_t dice = coord_below(world, 100);
+    struct world_keyspace *keyspace = world->keyspace;
+    uint64_t dice = keyspace_below(world, 100);
     ask->session = session;
     ask->lease = session->lease;
-    if (session->lease == 0 && coord->last_lease + 1 == LEASES_MAX)
+    if (session->lease == 0 && keyspace->last_lease + 1 == LEASES_MAX)
         return false;
     if (session->lease == 0) {
         ask->kind = ASK_GRANT;
-        ask->lease = ++coord->last_lease;
-        ask->number = (int64_t)coord_below(world, 4);
+        ask->lease = ++keyspace->last_lease;
+        ask->number = (int64_t)keyspace_below(world, 4);
     } else if (world->now_ns >= session->renews_ns) {
         ask->kind = ASK_RENEW;
     } else if (dice < 2) {
@@ -112,27 +112,27 @@ static bool draw_of_session(struct world *world, struct session *session, struct
 
 static struct ask draw_of_writer(struct world *world, uint32_t key)
 {
-    uint64_t dice = coord_below(world, 16);
+    uint64_t dice = keyspace_below(world, 16);
     if (dice < 2)
-        return (struct ask){ASK_COMPACT,
-                            .number = world->coord->model.newest - (int64_t)coord_below(world, 4)};
+        return (struct ask){ASK_COMPACT, .number = world->keyspace->model.newest -
+                                                   (int64_t)keyspace_below(world, 4)};
     return (struct ask){dice < 7 ? ASK_DELETE : dice < 11 ? ASK_PAIR : ASK_PUT, key};
 }
 
-bool world_coord_wants_turn(struct world *world)
+bool world_keyspace_wants_turn(struct world *world)
 {
-    const struct world_coord *coord = world->coord;
-    return coord != NULL && !coord->is_finishing && coord->ask_count < ASKS_MAX / 2 &&
-           coord_below(world, 4) > 0;
+    const struct world_keyspace *keyspace = world->keyspace;
+    return keyspace != NULL && !keyspace->is_finishing && keyspace->ask_count < ASKS_MAX / 2 &&
+           keyspace_below(world, 4) > 0;
 }
 
-void world_coord_turn(struct world *world, struct world_node *node)
+void world_keyspace_turn(struct world *world, struct world_node *node)
 {
-    struct session *session = &world->coord->sessions[coord_below(world, SESSIONS)];
-    struct ask ask = {.key = (uint32_t)coord_below(world, PLAIN_KEYS - 1)};
-    if (!session->is_busy && coord_below(world, 4) > 0 && draw_of_session(world, session, &ask))
+    struct session *session = &world->keyspace->sessions[keyspace_below(world, SESSIONS)];
+    struct ask ask = {.key = (uint32_t)keyspace_below(world, PLAIN_KEYS - 1)};
+    if (!session->is_busy && keyspace_below(world, 4) > 0 && draw_of_session(world, session, &ask))
         session->is_busy = true;
     else
         ask = draw_of_writer(world, ask.key);
-    coord_ask(world, node, ask);
+    keyspace_ask(world, node, ask);
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * world_coord_watch.c - clients that watch, and the judgement of each response (K2 to K4).
+ * world_keyspace_watch.c - clients that watch, and the judgement of each response (K2 to K4).
  *
  * A client resumes as etcd's do: behind its last event or progress, and after a compaction at the
  * compacted revision. Its next node may be far behind, so that revision may be a future one there.
  */
-#include "sim/world_coord_internal.h"
+#include "sim/world_keyspace_internal.h"
 
 #include <inttypes.h>
 
@@ -15,7 +15,7 @@
 
 static bool is_of_session(const struct viewer *viewer)
 {
-    return viewer < &viewer->world->coord->viewers[SESSIONS];
+    return viewer < &viewer->world->keyspace->viewers[SESSIONS];
 }
 
 /* --- responses --- */
@@ -32,7 +32,7 @@ static bool is_for(const struct sight *sight, const struct model_change *change)
 /* The next change that it must get; NULL: none so far. */
 static const struct model_change *awaited(const struct viewer *viewer, struct sight *sight)
 {
-    const struct coord_model *model = &viewer->world->coord->model;
+    const struct keyspace_model *model = &viewer->world->keyspace->model;
     for (; sight->next < model->change_count; sight->next++) {
         const struct model_change *change = &model->changes[sight->next];
         if (change->revision > sight->told && is_for(sight, change))
@@ -41,7 +41,7 @@ static const struct model_change *awaited(const struct viewer *viewer, struct si
     return NULL;
 }
 
-static bool is_version(const struct coord_kv *kv, const struct model_version *version)
+static bool is_version(const struct keyspace_kv *kv, const struct model_version *version)
 {
     struct str value = {(const char *)&version->value, version->value == 0 ? 0 : sizeof(uint64_t)};
     return str_eq(kv->value, value) && kv->create_revision == version->created &&
@@ -59,7 +59,7 @@ static void take_event(struct viewer *viewer, struct sight *sight, const struct 
     bool has_previous = sight->wants_previous && change->before.value != 0;
     bool is_right = event->prev_kv != NULL
                         ? has_previous && is_version(event->prev_kv, &change->before)
-                        : !has_previous || revision <= viewer->world->coord->model.compacted;
+                        : !has_previous || revision <= viewer->world->keyspace->model.compacted;
     if (!is_right || !is_version(&event->kv, &change->after) ||
         (event->type == WATCH_PUT) != (change->after.value != 0))
         BROKEN(viewer, "K2", "gets another %s than revision %" PRId64 " has", change->key,
@@ -87,7 +87,7 @@ static void take_progress(struct viewer *viewer, struct sight *sight, int64_t re
     if (next != NULL && next->revision <= revision)
         BROKEN(viewer, "K3", "is told of revision %" PRId64 " before it has %s at %" PRId64,
                revision, next->key, next->revision);
-    if (revision < sight->told || revision > viewer->world->coord->model.newest)
+    if (revision < sight->told || revision > viewer->world->keyspace->model.newest)
         BROKEN(viewer, "K3", "that has revision %" PRId64 " is told of %" PRId64, sight->told,
                revision);
     sight->told = revision;
@@ -96,7 +96,7 @@ static void take_progress(struct viewer *viewer, struct sight *sight, int64_t re
 
 static void take_end(struct viewer *viewer, struct sight *sight, int64_t compacted)
 {
-    if (compacted <= sight->told + 1 || compacted > viewer->world->coord->model.compacted)
+    if (compacted <= sight->told + 1 || compacted > viewer->world->keyspace->model.compacted)
         BROKEN(viewer, "K4", "that has revision %" PRId64 " is ended by a compaction at %" PRId64,
                sight->told, compacted);
     sight->told = compacted - 1;
@@ -114,7 +114,7 @@ static void on_send(struct watch_stream *stream, struct watch_response *response
     world_mix(viewer->world, (uint64_t)revision ^ (response->events.count << 32));
     world_trace(viewer->world,
                 "viewer %td at %u: watch %" PRId64 " revision %" PRId64 ", %zu events",
-                viewer - viewer->world->coord->viewers, viewer->last_slot, response->watch_id,
+                viewer - viewer->world->keyspace->viewers, viewer->last_slot, response->watch_id,
                 revision, response->events.count);
     if (response->cancel_reason.size > 0)
         BROKEN(viewer, "K4", "is refused: %.*s", STR_ARG(response->cancel_reason));
@@ -145,7 +145,7 @@ static bool has_room(struct watch_stream *stream)
 
 /* --- the node's part --- */
 
-static void create(struct viewer *viewer, struct coord_context *context, int64_t id)
+static void create(struct viewer *viewer, struct keyspace_context *context, int64_t id)
 {
     struct sight *sight = &viewer->sights[id - 1];
     const struct watch_create request = {.key = str_from(sight->key),
@@ -163,16 +163,16 @@ static void create(struct viewer *viewer, struct coord_context *context, int64_t
 }
 
 /* The view is the node's newest, so it is never older than the hub. */
-void viewer_serve(struct viewer *viewer, struct coord_context *context)
+void viewer_serve(struct viewer *viewer, struct keyspace_context *context)
 {
     struct world *world = viewer->world;
     struct watch_stream *stream = &viewer->stream;
     if (viewer->slow_until_ns > world->now_ns)
         return;
-    viewer->room = 1 + coord_below(world, 4);
+    viewer->room = 1 + keyspace_below(world, 4);
     for (int64_t id = 1; id <= SIGHTS; id++)
         create(viewer, context, id);
-    if (coord_below(world, 8) == 0 && !is_of_session(viewer)) /* those rely on being woken */
+    if (keyspace_below(world, 8) == 0 && !is_of_session(viewer)) /* those rely on being woken */
         watch_ask_progress(stream);
     if (viewer->room > 0 &&
         (viewer->is_woken || watch_is_behind(stream) || stream->wants_progress)) {
@@ -180,7 +180,7 @@ void viewer_serve(struct viewer *viewer, struct coord_context *context)
         if (watch_collect(stream) && !is_ok(watch_deliver(stream, context)))
             BROKEN(viewer, "K4", "cannot be served at revision %" PRId64, stream->covered);
     }
-    if (coord_below(world, 8) == 0)
+    if (keyspace_below(world, 8) == 0)
         watch_notify(stream);
 }
 
@@ -217,21 +217,22 @@ static void draw_sight(struct world *world, struct viewer *viewer, int64_t id)
     static const char *const ranges[][2] = {{"k", "n"}, {"k0", "k3"}, {"k2", "k5"},
                                             {"k1", ""}, {"k4", "m0"}, {"k", "l"}};
     struct sight *sight = &viewer->sights[id - 1];
-    const char *const *range = ranges[coord_below(world, COUNTOF(ranges))];
+    const char *const *range = ranges[keyspace_below(world, COUNTOF(ranges))];
     forget(viewer, id);
     sight->is_wanted = true;
     (void)snprintf(sight->key, sizeof(sight->key), "%s", range[0]);
     (void)snprintf(sight->end, sizeof(sight->end), "%s", range[1]);
-    sight->filters = coord_below(world, 4) > 0 ? 0 : 1 + (uint32_t)coord_below(world, 2);
-    sight->wants_previous = coord_below(world, 2) == 0;
-    if (coord_below(world, 2) == 0)
-        sight->told = i64_max(1, world->coord->model.newest - (int64_t)coord_below(world, 20));
+    sight->filters = keyspace_below(world, 4) > 0 ? 0 : 1 + (uint32_t)keyspace_below(world, 2);
+    sight->wants_previous = keyspace_below(world, 2) == 0;
+    if (keyspace_below(world, 2) == 0)
+        sight->told =
+            i64_max(1, world->keyspace->model.newest - (int64_t)keyspace_below(world, 20));
 }
 
 static void move(struct world *world, struct viewer *viewer)
 {
     static const struct watch_stream_ops ops = {on_wake, on_send, has_room, NULL};
-    struct world_node *node = &world->node[coord_below(world, world->nodes)];
+    struct world_node *node = &world->node[keyspace_below(world, world->nodes)];
     bool was_cut_off = viewer->node == NULL && viewer->sights[0].told != 0;
     if (!node->up)
         return;
@@ -241,16 +242,16 @@ static void move(struct world *world, struct viewer *viewer)
     viewer->node = node;
     viewer->last_slot = node->slot;
     viewer->restores = node->restores;
-    watch_stream_open(&viewer->stream, &world->coord->keepers[node->slot].hub, &ops);
+    watch_stream_open(&viewer->stream, &world->keyspace->keepers[node->slot].hub, &ops);
 }
 
 void viewer_act(struct world *world, struct viewer *viewer)
 {
-    uint64_t dice = world->coord->is_finishing ? UINT64_MAX : coord_below(world, 200);
+    uint64_t dice = world->keyspace->is_finishing ? UINT64_MAX : keyspace_below(world, 200);
     if (viewer->node == NULL || dice < 4)
         move(world, viewer);
     else if (dice < 6)
-        viewer->slow_until_ns = world->now_ns + coord_below(world, 1000 * MS);
+        viewer->slow_until_ns = world->now_ns + keyspace_below(world, 1000 * MS);
     for (int64_t id = 1; id <= SIGHTS && !is_of_session(viewer); id++)
         if (!viewer->sights[id - 1].is_wanted || dice == 10 + (uint64_t)id)
             draw_sight(world, viewer, id);

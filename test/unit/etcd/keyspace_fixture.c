@@ -1,29 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * coord_fixture.c - see coord_fixture.h.
+ * keyspace_fixture.c - see keyspace_fixture.h.
  */
-#include "coord_fixture.h"
+#include "keyspace_fixture.h"
 
-void fixture_open(struct coord_fixture *fixture)
+void fixture_open(struct keyspace_fixture *fixture)
 {
-    *fixture = (struct coord_fixture){.time = {.epoch = 1}};
+    *fixture = (struct keyspace_fixture){.time = {.epoch = 1}};
     prng_init(&fixture->prng, 1);
     arena_init(&fixture->arena, allocator_heap(), UINT64_C(1) << 30);
     ASSERT(is_ok(mem_store_open(allocator_heap(), &fixture->diag, &fixture->store)));
 }
 
-void fixture_close(struct coord_fixture *fixture)
+void fixture_close(struct keyspace_fixture *fixture)
 {
     kv_store_close(fixture->store);
     arena_deinit(&fixture->arena);
 }
 
-uint64_t fixture_rows(const struct coord_fixture *fixture)
+uint64_t fixture_rows(const struct keyspace_fixture *fixture)
 {
     return kv_store_meta(fixture->store).row_count;
 }
 
-static void apply(struct coord_fixture *fixture, const struct kv_batch *batch)
+static void apply(struct keyspace_fixture *fixture, const struct kv_batch *batch)
 {
     struct buf payload;
     if (kv_batch_is_empty(batch))
@@ -35,17 +35,17 @@ static void apply(struct coord_fixture *fixture, const struct kv_batch *batch)
     ASSERT(is_ok(kv_store_apply(fixture->store, &entry, 1, &fixture->diag)));
 }
 
-void fixture_begin(struct coord_fixture *fixture, bool writes, struct coord_visit *out)
+void fixture_begin(struct keyspace_fixture *fixture, bool writes, struct keyspace_visit *out)
 {
     ASSERT(is_ok(kv_store_snapshot(fixture->store, &fixture->diag, &out->snapshot)));
     struct kv_reader *view = &out->snapshot->reader;
-    out->context = (struct coord_context){
+    out->context = (struct keyspace_context){
         .view = view, .arena = &fixture->arena, .time = fixture->time, .prng = &fixture->prng};
     if (writes)
         ASSERT(is_ok(kv_batch_create(&fixture->arena, view, NULL, &out->context.batch)));
 }
 
-void fixture_end(struct coord_fixture *fixture, struct coord_visit *visit)
+void fixture_end(struct keyspace_fixture *fixture, struct keyspace_visit *visit)
 {
     if (visit->context.batch != NULL)
         apply(fixture, visit->context.batch);
@@ -62,36 +62,36 @@ void fixture_small_arena(struct arena *arena, size_t bytes)
     arena->budget_bytes = arena->used_bytes;
 }
 
-static status evaluate(struct coord_fixture *fixture, struct kv_snapshot *snapshot,
-                       const struct coord_request *request, struct coord_response *out)
+static status evaluate(struct keyspace_fixture *fixture, struct kv_snapshot *snapshot,
+                       const struct keyspace_request *request, struct keyspace_response *out)
 {
-    struct coord_context context = {.view = &snapshot->reader,
-                                    .arena = &fixture->arena,
-                                    .diag = &fixture->diag,
-                                    .time = fixture->time,
-                                    .prng = &fixture->prng};
-    status result = coord_check(&context, request);
-    if (is_ok(result) && coord_is_write(request)) {
+    struct keyspace_context context = {.view = &snapshot->reader,
+                                       .arena = &fixture->arena,
+                                       .diag = &fixture->diag,
+                                       .time = fixture->time,
+                                       .prng = &fixture->prng};
+    status result = keyspace_check(&context, request);
+    if (is_ok(result) && keyspace_is_write(request)) {
         ASSERT(is_ok(kv_batch_create(&fixture->arena, &snapshot->reader, NULL, &context.batch)));
-        result = coord_mutate(&context, request, out);
+        result = keyspace_mutate(&context, request, out);
         ASSERT(is_ok(result) || kv_batch_is_empty(context.batch));
         apply(fixture, context.batch);
     } else if (is_ok(result)) {
-        result = coord_read(&context, request, out);
+        result = keyspace_read(&context, request, out);
     }
     fixture->error = context.error;
     return result;
 }
 
-status fixture_run(struct coord_fixture *fixture, const struct coord_request *request,
-                   struct coord_response *out)
+status fixture_run(struct keyspace_fixture *fixture, const struct keyspace_request *request,
+                   struct keyspace_response *out)
 {
     struct kv_snapshot *snapshot = NULL;
     diag_reset(&fixture->diag);
     ASSERT(is_ok(kv_store_snapshot(fixture->store, &fixture->diag, &snapshot)));
     status result = evaluate(fixture, snapshot, request, out);
     /* A read's values are the snapshot's: keep them. */
-    if (is_ok(result) && out->kind == COORD_RANGE)
+    if (is_ok(result) && out->kind == KEYSPACE_RANGE)
         for (size_t i = 0; i < out->range.kvs.count; i++)
             out->range.kvs.items[i].value =
                 arena_copy(&fixture->arena, out->range.kvs.items[i].value);
@@ -99,16 +99,16 @@ status fixture_run(struct coord_fixture *fixture, const struct coord_request *re
     return result;
 }
 
-int fixture_clean(struct coord_fixture *fixture, uint32_t rows)
+int fixture_clean(struct keyspace_fixture *fixture, uint32_t rows)
 {
     bool more = true;
     int steps = 0;
     while (more) {
         struct kv_snapshot *snapshot = NULL;
-        struct coord_context context = {.arena = &fixture->arena, .diag = &fixture->diag};
+        struct keyspace_context context = {.arena = &fixture->arena, .diag = &fixture->diag};
         ASSERT(is_ok(kv_store_snapshot(fixture->store, &fixture->diag, &snapshot)));
         ASSERT(is_ok(kv_batch_create(&fixture->arena, &snapshot->reader, NULL, &context.batch)));
-        ASSERT(is_ok(coord_clean(&context, INT64_MAX, rows, &more)));
+        ASSERT(is_ok(keyspace_clean(&context, INT64_MAX, rows, &more)));
         apply(fixture, context.batch);
         kv_snapshot_close(snapshot);
         steps++;
@@ -116,38 +116,38 @@ int fixture_clean(struct coord_fixture *fixture, uint32_t rows)
     return steps;
 }
 
-static void write_kv(struct buf *buf, const struct coord_kv *kv)
+static void write_kv(struct buf *buf, const struct keyspace_kv *kv)
 {
     buf_printf(buf, " %.*s=%.*s@%lld,%lld,%lld", STR_ARG(kv->key), STR_ARG(kv->value),
                (long long)kv->create_revision, (long long)kv->mod_revision, (long long)kv->version);
 }
 
-static void write_kvs(struct buf *buf, const struct coord_kvs *kvs)
+static void write_kvs(struct buf *buf, const struct keyspace_kvs *kvs)
 {
     for (size_t i = 0; i < kvs->count; i++)
         write_kv(buf, &kvs->items[i]);
 }
 
-static void write_response(struct buf *buf, const struct coord_response *response)
+static void write_response(struct buf *buf, const struct keyspace_response *response)
 {
     switch (response->kind) {
-    case COORD_RANGE:
+    case KEYSPACE_RANGE:
         buf_printf(buf, "rev %lld count %lld:", (long long)response->range.header.revision,
                    (long long)response->range.count);
         write_kvs(buf, &response->range.kvs);
         buf_str(buf, response->range.more ? STR(" more") : STR(""));
         break;
-    case COORD_PUT:
+    case KEYSPACE_PUT:
         buf_printf(buf, "rev %lld", (long long)response->put.header.revision);
         if (response->put.prev_kv != NULL)
             write_kv(buf, response->put.prev_kv);
         break;
-    case COORD_DELETE:
+    case KEYSPACE_DELETE:
         buf_printf(buf, "rev %lld deleted %lld", (long long)response->remove.header.revision,
                    (long long)response->remove.deleted);
         write_kvs(buf, &response->remove.prev_kvs);
         break;
-    case COORD_TXN:
+    case KEYSPACE_TXN:
         buf_printf(buf, "rev %lld %s", (long long)response->txn.header.revision,
                    response->txn.succeeded ? "then" : "else");
         for (size_t i = 0; i < response->txn.responses.count; i++) {
@@ -160,9 +160,9 @@ static void write_response(struct buf *buf, const struct coord_response *respons
     }
 }
 
-const char *fixture_text(struct coord_fixture *fixture, const struct coord_request *request)
+const char *fixture_text(struct keyspace_fixture *fixture, const struct keyspace_request *request)
 {
-    struct coord_response response = {0};
+    struct keyspace_response response = {0};
     struct buf buf;
     status result = fixture_run(fixture, request, &response);
     buf_init(&buf, &fixture->arena, 1 << 20);
@@ -182,25 +182,25 @@ static struct str end_of(const char *end)
     return end[0] == '+' ? STR("\0") : str_from(end);
 }
 
-struct coord_request get_of(const char *key, const char *end)
+struct keyspace_request get_of(const char *key, const char *end)
 {
-    return (struct coord_request){.kind = COORD_RANGE,
-                                  .range = {.key = str_from(key), .range_end = end_of(end)}};
+    return (struct keyspace_request){.kind = KEYSPACE_RANGE,
+                                     .range = {.key = str_from(key), .range_end = end_of(end)}};
 }
 
-struct coord_request put_of(const char *key, const char *value)
+struct keyspace_request put_of(const char *key, const char *value)
 {
-    return (struct coord_request){.kind = COORD_PUT,
-                                  .put = {.key = str_from(key), .value = str_from(value)}};
+    return (struct keyspace_request){.kind = KEYSPACE_PUT,
+                                     .put = {.key = str_from(key), .value = str_from(value)}};
 }
 
-struct coord_request delete_of(const char *key, const char *end)
+struct keyspace_request delete_of(const char *key, const char *end)
 {
-    return (struct coord_request){.kind = COORD_DELETE,
-                                  .remove = {.key = str_from(key), .range_end = end_of(end)}};
+    return (struct keyspace_request){.kind = KEYSPACE_DELETE,
+                                     .remove = {.key = str_from(key), .range_end = end_of(end)}};
 }
 
-struct coord_request compact_of(int64_t revision)
+struct keyspace_request compact_of(int64_t revision)
 {
-    return (struct coord_request){.kind = COORD_COMPACT, .compact = {.revision = revision}};
+    return (struct keyspace_request){.kind = KEYSPACE_COMPACT, .compact = {.revision = revision}};
 }

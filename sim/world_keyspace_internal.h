@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
-/* world_coord_internal.h - what world_coord.c (the nodes), world_coord_client.c (who asks),
- * world_coord_watch.c (who watches) and world_coord_judge.c (who judges) share. */
-#include "sim/world_coord.h"
+/* world_keyspace_internal.h - what world_keyspace.c (the nodes), world_keyspace_client.c (who
+ * asks), world_keyspace_watch.c (who watches) and world_keyspace_judge.c (who judges) share. */
+#include "sim/world_keyspace.h"
 #include "state/etcd/contest.h"
 #include "state/etcd/lease.h"
 #include "state/etcd/renewals.h"
@@ -36,14 +36,14 @@ struct ask {
     int64_t number;
     struct session *session; /* waits for the answer; NULL: nobody */
     uint64_t value;          /* of its puts: its own number, from 1 on */
-    uint64_t sent_ns;        /* by coord_judge_now */
+    uint64_t sent_ns;        /* by keyspace_judge_now */
     bool had_ended;          /* its lease, when it was sent */
 };
 
 /* One evaluation of a request by a node, and its answer. A forwarded request may have several. */
 struct ask_run {
     const struct ask *ask;
-    uint64_t evaluated_ns; /* by coord_judge_now */
+    uint64_t evaluated_ns; /* by keyspace_judge_now */
     uint64_t epoch;        /* of the node's timer */
     int64_t revision;
     int64_t ttl;
@@ -72,7 +72,7 @@ struct model_lease {
     uint64_t epoch;           /* of the leader that has granted it */
     struct model_version key; /* of its contender */
 };
-struct coord_model {
+struct keyspace_model {
     int64_t newest;
     int64_t compacted;
     struct model_version keys[PLAIN_KEYS];
@@ -130,8 +130,8 @@ struct session {
 struct keeper {
     uint32_t life;
     struct watch_hub hub;
-    struct coord_timer timer;
-    struct coord_renewals renewals;
+    struct keyspace_timer timer;
+    struct keyspace_renewals renewals;
     uint64_t look_ns;
     bool is_writing;
     int64_t clean_to;
@@ -139,7 +139,7 @@ struct keeper {
     uint64_t compacted_ns;
 };
 
-struct world_coord {
+struct world_keyspace {
     struct prng prng;
     uint64_t clean_after_ns;
     bool is_finishing;
@@ -153,34 +153,34 @@ struct world_coord {
     size_t run_count;
     struct ask_call *open;
     struct arena scratch;
-    struct coord_model model;
+    struct keyspace_model model;
 };
 
-static inline uint64_t coord_below(struct world *world, uint64_t bound)
+static inline uint64_t keyspace_below(struct world *world, uint64_t bound)
 {
-    return prng_below(&world->coord->prng, bound);
+    return prng_below(&world->keyspace->prng, bound);
 }
 
-/* world_coord.c */
-struct str coord_plain_key(uint32_t key);
+/* world_keyspace.c */
+struct str keyspace_plain_key(uint32_t key);
 /* The caller makes a round of the node afterwards. */
-void coord_ask(struct world *world, struct world_node *node, struct ask ask);
+void keyspace_ask(struct world *world, struct world_node *node, struct ask ask);
 
-/* world_coord_client.c. `run` has given the answer; NULL: it says nothing about the state. */
-void coord_client_answered(struct world *world, const struct ask *ask, const struct ask_run *run,
-                           status result);
+/* world_keyspace_client.c. `run` has given the answer; NULL: it says nothing about the state. */
+void keyspace_client_answered(struct world *world, const struct ask *ask, const struct ask_run *run,
+                              status result);
 
-/* world_coord_watch.c */
+/* world_keyspace_watch.c */
 void viewer_close(struct viewer *viewer);
 /* Its first sight is for the deletion of this key after the revision; NULL: for nothing. */
 void viewer_await(struct viewer *viewer, const char *key, int64_t revision);
 /* What the client does by itself: it may move to another node, or watch something else. */
 void viewer_act(struct world *world, struct viewer *viewer);
 /* What its node does for it. */
-void viewer_serve(struct viewer *viewer, struct coord_context *context);
+void viewer_serve(struct viewer *viewer, struct keyspace_context *context);
 bool viewer_is_behind(struct viewer *viewer);
 
-/* world_coord_judge.c */
+/* world_keyspace_judge.c */
 /* True time, and the small jumps of monotonic clocks so far (K5). */
-uint64_t coord_judge_now(struct world *world);
-void coord_judge_answer(struct world *world, const struct ask_run *run, status result);
+uint64_t keyspace_judge_now(struct world *world);
+void keyspace_judge_answer(struct world *world, const struct ask_run *run, status result);

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * world_coord_judge.c - the model of keys, leases and the lock, and the answers against it.
+ * world_keyspace_judge.c - the model of keys, leases and the lock, and the answers against it.
  *
  * The model carries out the request that the trace of an entry names. Only for an expiry it reads
  * rows: the leader decides which leases end.
  */
-#include "sim/world_coord_internal.h"
+#include "sim/world_keyspace_internal.h"
 #include "state/kv/keys.h"
 
 #include <inttypes.h>
 
-uint64_t coord_judge_now(struct world *world)
+uint64_t keyspace_judge_now(struct world *world)
 {
-    struct coord_model *model = &world->coord->model;
+    struct keyspace_model *model = &world->keyspace->model;
     for (uint32_t i = 0; i < world->nodes; i++) {
         uint64_t jump_ns = world->node[i].clock_ahead_ns - model->ahead_ns[i];
         model->ahead_ns[i] += jump_ns;
@@ -24,7 +24,7 @@ uint64_t coord_judge_now(struct world *world)
 /* --- the model --- */
 
 /* A value of 0 deletes. */
-static void change(struct coord_model *model, struct model_version *version, const char *key,
+static void change(struct keyspace_model *model, struct model_version *version, const char *key,
                    uint64_t value, int64_t lease)
 {
     if (value == 0 && version->value == 0)
@@ -39,12 +39,12 @@ static void change(struct coord_model *model, struct model_version *version, con
     *version = made->after;
 }
 
-static void change_plain(struct coord_model *model, uint32_t key, uint64_t value, int64_t lease)
+static void change_plain(struct keyspace_model *model, uint32_t key, uint64_t value, int64_t lease)
 {
     change(model, &model->keys[key], (char[]){'k', (char)('0' + key), 0}, value, lease);
 }
 
-static void change_contender(struct coord_model *model, int64_t lease, uint64_t value)
+static void change_contender(struct keyspace_model *model, int64_t lease, uint64_t value)
 {
     char key[NAME_SIZE];
     (void)snprintf(key, sizeof(key), "m/%" PRIx64, (uint64_t)lease);
@@ -52,7 +52,7 @@ static void change_contender(struct coord_model *model, int64_t lease, uint64_t 
 }
 
 /* Makes a revision of the changes since the last one, if there are any. */
-static void end_revision(struct coord_model *model)
+static void end_revision(struct keyspace_model *model)
 {
     if (model->change_count == 0 ||
         model->changes[model->change_count - 1].revision == model->newest)
@@ -65,7 +65,7 @@ static void end_revision(struct coord_model *model)
     }
 }
 
-static void end_lease(struct coord_model *model, int64_t id)
+static void end_lease(struct keyspace_model *model, int64_t id)
 {
     for (uint32_t key = 0; key < PLAIN_KEYS; key++)
         if (model->keys[key].lease == id)
@@ -74,7 +74,8 @@ static void end_lease(struct coord_model *model, int64_t id)
     model->leases[id].state = LEASE_REVOKED;
 }
 
-static bool holds(const struct coord_model *model, int64_t revision, int64_t lease, int64_t fence)
+static bool holds(const struct keyspace_model *model, int64_t revision, int64_t lease,
+                  int64_t fence)
 {
     return revision <= model->newest && model->holders[revision].lease == lease &&
            model->holders[revision].created == fence;
@@ -85,7 +86,7 @@ static bool holds(const struct coord_model *model, int64_t revision, int64_t lea
 /* K5. The promise may come after the expiry: its answer was on the way. */
 static void check_not_early(struct world *world, int64_t id)
 {
-    const struct model_lease *lease = &world->coord->model.leases[id];
+    const struct model_lease *lease = &world->keyspace->model.leases[id];
     if (lease->state == LEASE_EXPIRED && lease->expired_ns < lease->promised_ns)
         world_fail(world, "keys-K5", "lease %" PRId64 " has expired %" PRIu64 " us early", id,
                    (lease->promised_ns - lease->expired_ns) / 1000);
@@ -105,7 +106,7 @@ static bool deletes(struct kv_payload payload, struct key key)
  * stays has got a later time. */
 static void expire(struct world *world, const struct ask_run *run, struct kv_payload *payload)
 {
-    struct coord_model *model = &world->coord->model;
+    struct keyspace_model *model = &world->keyspace->model;
     const struct key due = key_etcd_due(0, 0);
     const struct kv_payload whole = *payload;
     struct kv_write write;
@@ -128,7 +129,7 @@ static void expire(struct world *world, const struct ask_run *run, struct kv_pay
     }
 }
 
-static void carry_out(struct coord_model *model, const struct ask_run *run)
+static void carry_out(struct keyspace_model *model, const struct ask_run *run)
 {
     const struct ask *ask = run->ask;
     struct model_lease *lease = &model->leases[ask->lease];
@@ -162,14 +163,14 @@ static void carry_out(struct coord_model *model, const struct ask_run *run)
     end_revision(model);
 }
 
-void world_coord_committed(struct world *world, uint64_t index, struct kv_payload payload)
+void world_keyspace_committed(struct world *world, uint64_t index, struct kv_payload payload)
 {
-    struct coord_model *model = &world->coord->model;
+    struct keyspace_model *model = &world->keyspace->model;
     uint64_t number = 0;
     if (payload.trace.bytes[0] != 'K')
         return;
     memcpy(&number, payload.trace.bytes + 1, sizeof(number));
-    const struct ask_run *run = &world->coord->runs[number];
+    const struct ask_run *run = &world->keyspace->runs[number];
     const struct ask *ask = run->ask;
     if (ask->kind == ASK_EXPIRE)
         expire(world, run, &payload);
@@ -194,7 +195,7 @@ void world_coord_committed(struct world *world, uint64_t index, struct kv_payloa
 static void judge_promise(struct world *world, const struct ask_run *run)
 {
     const struct ask *ask = run->ask;
-    struct model_lease *lease = &world->coord->model.leases[ask->lease];
+    struct model_lease *lease = &world->keyspace->model.leases[ask->lease];
     if (run->ttl > 0 ? ask->had_ended || lease->state == LEASE_UNKNOWN
                      : lease->state == LEASE_LIVES)
         world_fail(world, "keys-K6", "lease %" PRId64 " %s, and is given %" PRId64 " s", ask->lease,
@@ -206,9 +207,9 @@ static void judge_promise(struct world *world, const struct ask_run *run)
     check_not_early(world, ask->lease);
 }
 
-void coord_judge_answer(struct world *world, const struct ask_run *run, status result)
+void keyspace_judge_answer(struct world *world, const struct ask_run *run, status result)
 {
-    const struct coord_model *model = &world->coord->model;
+    const struct keyspace_model *model = &world->keyspace->model;
     const struct ask *ask = run->ask;
     bool is_there = model->leases[ask->lease].key.created == ask->number;
     if (result.code == STATUS_LOCK_NOT_HELD && is_there)

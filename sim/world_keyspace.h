@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * world_coord.h - clients of etcd's keys in the world: writers, watchers, leases and a lock.
+ * world_keyspace.h - clients of etcd's keys in the world: writers, watchers, leases and a lock.
  *
  * Every node runs src/state/etcd as src/server/api/etcd does: a hub for its watchers, and on the
  * leader the expiry of leases and the cleaning after a compaction. Watchers resume on any node, as
@@ -27,21 +27,21 @@
 struct kv_payload;
 
 /* The seed says which runs have these clients. The other runs draw nothing for them. */
-void world_coord_create(struct world *world);
-void world_coord_destroy(struct world *world);
-/* The event WORLD_COORD: what the nodes do by themselves, and for their watchers. */
-void world_coord_tick(struct world *world);
+void world_keyspace_create(struct world *world);
+void world_keyspace_destroy(struct world *world);
+/* The event WORLD_KEYSPACE: what the nodes do by themselves, and for their watchers. */
+void world_keyspace_tick(struct world *world);
 /* Whether the bytes of a forwarded request are one of these. */
-bool world_coord_is(struct str bytes);
-void world_coord_forwarded(struct world *world, struct world_node *node,
-                           const struct world_message *message);
-size_t world_coord_open(const struct world *world);
+bool world_keyspace_is(struct str bytes);
+void world_keyspace_forwarded(struct world *world, struct world_node *node,
+                              const struct world_message *message);
+size_t world_keyspace_open(const struct world *world);
 /* K9 */
-void world_coord_finish(struct world *world);
+void world_keyspace_finish(struct world *world);
 
-/* world_coord_client.c. Draws whether the next request is one of these. */
-bool world_coord_wants_turn(struct world *world);
-void world_coord_turn(struct world *world, struct world_node *node);
+/* world_keyspace_client.c. Draws whether the next request is one of these. */
+bool world_keyspace_wants_turn(struct world *world);
+void world_keyspace_turn(struct world *world, struct world_node *node);
 
-/* world_coord_judge.c: an entry is committed, and was not seen before. */
-void world_coord_committed(struct world *world, uint64_t index, struct kv_payload payload);
+/* world_keyspace_judge.c: an entry is committed, and was not seen before. */
+void world_keyspace_committed(struct world *world, uint64_t index, struct kv_payload payload);
