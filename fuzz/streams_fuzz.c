@@ -41,9 +41,9 @@ static status apply(struct command *command, struct command_context *all)
     static const struct str namespace[] = {{"a", 1}};
     struct line *line = command->user;
     struct catalog_context *catalog = &all->catalog;
-    struct streams_context context = {.catalog = catalog, .jobs = &all->jobs};
+    struct pipelines_context context = {.catalog = catalog, .jobs = &all->jobs};
     struct catalog_request request = {.op = CATALOG_TRANSACTION_COMMIT, .body = line->body};
-    struct streams_pipeline pipeline;
+    struct pipelines_row pipeline;
     struct json_writer w;
     struct buf answer;
     buf_init(&answer, catalog->arena, SIZE_MAX);
@@ -53,22 +53,22 @@ static status apply(struct command *command, struct command_context *all)
     TRY(catalog_warehouse_get(catalog->view, catalog->arena, STR(""), catalog->options,
                               catalog->diag, &context.warehouse));
     switch (line->choice) {
-    case 'n': return streams_create(&context, line->body, STR(""));
-    case 'u': return streams_replace(&context, STR("p"), line->body, NULL);
-    case 'd': return streams_delete(&context, STR("p"));
-    case 'p': return streams_pause(&context, STR("p"));
-    case 'g': return streams_resume(&context, STR("p"), line->body);
-    case 'b': return streams_rewind(&context, STR("p"), line->body);
+    case 'n': return pipelines_create(&context, line->body, STR(""));
+    case 'u': return pipelines_replace(&context, STR("p"), line->body, NULL);
+    case 'd': return pipelines_delete(&context, STR("p"));
+    case 'p': return pipelines_pause(&context, STR("p"));
+    case 'g': return pipelines_resume(&context, STR("p"), line->body);
+    case 'b': return pipelines_rewind(&context, STR("p"), line->body);
     case 'W':
     case 'w': return work(&all->jobs, line->choice, line->fence);
-    case 'r': jw_object(&w); return streams_report(&context, STR("p"), line->body, &w, &pipeline);
+    case 'r': jw_object(&w); return pipelines_report(&context, STR("p"), line->body, &w, &pipeline);
     case 't':
         request.op = CATALOG_TABLE_CREATE;
         request.ident = (struct catalog_ident){namespace, 1, STR("")};
         return command_request(command, all, &request, &line->response);
     case 'c':
     case 'o': return command_request(command, all, &request, &line->response);
-    default: return streams_show(&context, STR("p"), hlc_ms(catalog->stamp), &w);
+    default: return pipelines_show(&context, STR("p"), hlc_ms(catalog->stamp), &w);
     }
 }
 

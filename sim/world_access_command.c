@@ -78,12 +78,12 @@ static status prepare_work(struct deed_call *call, struct command_context *conte
 {
     struct world_access *access = call->world->access;
     struct jobs_context jobs = context->jobs;
-    struct streams_context streams = {.catalog = &context->catalog, .jobs = &jobs};
+    struct pipelines_context streams = {.catalog = &context->catalog, .jobs = &jobs};
     struct jobs_worker worker = {.name = STR("w"),
                                  .queues = {STR("q"), STR(JOBS_STREAMS_QUEUE)},
                                  .queue_count = 2,
                                  .capacity.of[JOBS_CPU_MILLI] = 1000 * (USERS + 1)};
-    struct streams_pipeline pipeline;
+    struct pipelines_row pipeline;
     struct jobs_task task, *given = NULL;
     size_t count = 0;
     jobs.guard = (struct jobs_guard){.self = NULL}; /* the owners have no grants yet */
@@ -103,8 +103,8 @@ static status prepare_work(struct deed_call *call, struct command_context *conte
         TRY(jobs_define(&jobs, &job));
         TRY(jobs_run(&jobs, name, &task));
         jobs.index = i + 1; /* it becomes the pipeline's id */
-        TRY(streams_create(&streams, parse(call, body), STR("")));
-        TRY(streams_get(&streams, name, &pipeline));
+        TRY(pipelines_create(&streams, parse(call, body), STR("")));
+        TRY(pipelines_get(&streams, name, &pipeline));
         access->tasks[WAY_JOB][i] = task.id;
         access->tasks[WAY_PIPELINE][i] = pipeline.slots.items[0].task;
     }

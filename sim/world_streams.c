@@ -110,7 +110,7 @@ static const struct json *definition_of(struct arena *arena, int tasks)
                                      tasks));
 }
 
-static status set_up(struct streams_context *context)
+static status set_up(struct pipelines_context *context)
 {
     struct catalog_context *catalog = context->catalog;
     struct catalog_response response;
@@ -120,12 +120,12 @@ static status set_up(struct streams_context *context)
         .body = parse(catalog->arena,
                       STR("{\"name\":\"t\",\"schema\":{\"type\":\"struct\",\"fields\":[{\"id\":1,"
                           "\"name\":\"id\",\"type\":\"long\",\"required\":true}]}}"))};
-    TRY(streams_create(context, definition_of(catalog->arena, 2), STR("")));
+    TRY(pipelines_create(context, definition_of(catalog->arena, 2), STR("")));
     return catalog_mutate(catalog, &create, &response);
 }
 
 /* As by a writer that has just loaded the table. */
-static status write_change(struct streams_context *context, const struct wish *wish,
+static status write_change(struct pipelines_context *context, const struct wish *wish,
                            struct buf *out)
 {
     const struct catalog_ident table = {namespace, 1, STR("t")};
@@ -154,7 +154,7 @@ static status write_change(struct streams_context *context, const struct wish *w
 
 /* The even partitions, which begin in one slot, have most bytes, so that one of them moves. */
 static status commit(struct command *command, struct command_context *all,
-                     struct streams_context *context, const struct wish *wish)
+                     struct pipelines_context *context, const struct wish *wish)
 {
     struct catalog_request request = {.op = CATALOG_TRANSACTION_COMMIT,
                                       .has_idempotency_key = true};
@@ -174,11 +174,11 @@ static status commit(struct command *command, struct command_context *all,
     return command_request(command, all, &request, response);
 }
 
-static status report(struct world_operation *operation, struct streams_context *context,
+static status report(struct world_operation *operation, struct pipelines_context *context,
                      const struct wish *wish)
 {
     struct arena *arena = context->catalog->arena;
-    struct streams_pipeline pipeline;
+    struct pipelines_row pipeline;
     const struct json *item;
     struct json_writer w;
     struct buf body, answer;
@@ -191,7 +191,7 @@ static status report(struct world_operation *operation, struct streams_context *
     buf_init(&answer, arena, SIZE_MAX);
     json_writer_init(&w, &answer);
     jw_object(&w);
-    TRY(streams_report(context, STR("p"), parse(arena, buf_view(&body)), &w, &pipeline));
+    TRY(pipelines_report(context, STR("p"), parse(arena, buf_view(&body)), &w, &pipeline));
     jw_end(&w);
     memset(operation->answer, 0, sizeof(operation->answer));
     operation->answer_count = STREAM_PARTITIONS;
@@ -228,7 +228,7 @@ static status serve_worker(struct world_operation *operation, struct jobs_contex
     return OK;
 }
 
-static status rewind_to(struct streams_context *context, const struct wish *wish)
+static status rewind_to(struct pipelines_context *context, const struct wish *wish)
 {
     struct arena *arena = context->catalog->arena;
     struct str body = STR("{\"to-start\":true}");
@@ -237,7 +237,7 @@ static status rewind_to(struct streams_context *context, const struct wish *wish
     else if (wish->variety > 0)
         body = arena_printf(arena, "{\"to-time-ms\":%" PRId64 "}",
                             catalog_now_ms(context->catalog) - 50 * wish->variety);
-    return streams_rewind(context, STR("p"), parse(arena, body));
+    return pipelines_rewind(context, STR("p"), parse(arena, body));
 }
 
 void world_streams_prepare(struct world_operation *operation)
@@ -253,7 +253,7 @@ status world_streams_apply(struct command *command, struct command_context *all)
 {
     struct world_operation *operation = command->user;
     struct catalog_context *catalog = &all->catalog;
-    struct streams_context context = {.catalog = catalog, .jobs = &all->jobs};
+    struct pipelines_context context = {.catalog = catalog, .jobs = &all->jobs};
     struct wish wish = wish_of(operation);
     bool more;
     all->jobs.stamp.value *= TIME_FACTOR;
@@ -266,11 +266,11 @@ status world_streams_apply(struct command *command, struct command_context *all)
     case SETUP: return set_up(&context);
     case TICK: return jobs_tick(&all->jobs, false, &more);
     case REWIND: return rewind_to(&context, &wish);
-    case PAUSE: return streams_pause(&context, STR("p"));
-    case RESUME: return streams_resume(&context, STR("p"), NULL);
+    case PAUSE: return pipelines_pause(&context, STR("p"));
+    case RESUME: return pipelines_resume(&context, STR("p"), NULL);
     case RESIZE:
-        return streams_replace(&context, STR("p"),
-                               definition_of(catalog->arena, 1 + wish.variety % WORKERS), NULL);
+        return pipelines_replace(&context, STR("p"),
+                                 definition_of(catalog->arena, 1 + wish.variety % WORKERS), NULL);
     case REGISTER:
     case BEAT:
     case CLAIM: return serve_worker(operation, &all->jobs, &wish);

@@ -10,7 +10,7 @@
 #include "state/access/rules.h"
 #include "state/catalog/lookup.h"
 
-struct streams_writer;
+struct pipelines_writer;
 
 struct access_subject {
     struct str name; /* "user:etl" */
@@ -21,9 +21,9 @@ struct access_context {
     struct catalog_context catalog; /* view, batch, memory and diag */
     const struct access_caller *caller;
     /* The request has the fence of this pipeline's task; it fails later if the fence is old. */
-    const struct streams_writer *pipeline;
+    const struct pipelines_writer *pipeline;
     /* The check asks whether the owner of this pipeline could have sent its task's request. */
-    const struct streams_writer *owned_pipeline;
+    const struct pipelines_writer *owned_pipeline;
 
     /* Set by access_begin. */
     const struct access_rule *rule;

@@ -14,7 +14,7 @@
 #include "state/access/requests.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/table/scan_rows.h"
-#include "state/pipelines/streams.h"
+#include "state/pipelines/pipelines.h"
 
 /* A commit with more snapshots or requirements needs `write`. So the check has a bounded cost. */
 enum { ADDED_MAX = 256, NO_SNAPSHOT = -1 };
@@ -310,10 +310,10 @@ static status check_placement(struct commit *commit, const struct json *update)
 
 /* --- a commit --- */
 
-static bool writes_to(const struct streams_writer *pipeline, const struct access_object *table)
+static bool writes_to(const struct pipelines_writer *pipeline, const struct access_object *table)
 {
     return pipeline != NULL && table->kind == ACCESS_TABLE &&
-           streams_writer_has_table(pipeline, table->warehouse->name, &table->ident);
+           pipelines_writer_has_table(pipeline, table->warehouse->name, &table->ident);
 }
 
 bool access_is_of_pipeline(const struct access_context *access, const struct access_object *table)
@@ -331,7 +331,7 @@ static bool keeps_pipeline_state(const struct json *update)
         !json_is(names, sets ? JSON_OBJECT : JSON_ARRAY))
         return false;
     for (struct json_iter iter = json_iter(names); json_next(&iter, &name, &value);)
-        if ((!sets && !json_as_str(value, &name)) || !str_starts(name, STR(STREAMS_SHARED_KEYS)))
+        if ((!sets && !json_as_str(value, &name)) || !str_starts(name, STR(PIPELINES_SHARED_KEYS)))
             return false;
     return true;
 }

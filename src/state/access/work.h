@@ -5,7 +5,7 @@
  * tasks, or work on them. docs/jobs.md has the rules for users.
  */
 #include "state/access/owner.h"
-#include "state/pipelines/streams.h"
+#include "state/pipelines/pipelines.h"
 
 /* Whether tarn defines what tasks of this kind do to a table. */
 bool access_work_is_builtin(struct str kind);

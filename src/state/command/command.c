@@ -46,10 +46,10 @@ static status mutate(const struct command *command, struct command_context *cont
                      const struct catalog_request *request, struct catalog_response *out)
 {
     if (context->pipeline != NULL)
-        return streams_mutate(context->pipeline, request, out);
+        return pipelines_mutate(context->pipeline, request, out);
     bool was_answered = false;
     struct catalog_warehouse warehouse;
-    if (!streams_is_commit(request))
+    if (!pipelines_is_commit(request))
         return catalog_mutate(&context->catalog, request, out);
     /* Its pipeline may have been deleted since. */
     TRY(catalog_warehouse_get(context->catalog.view, context->catalog.arena, request->warehouse,
@@ -268,8 +268,8 @@ status command_evaluate(struct command *command, const struct command_entry *ent
     command->object_key = 0;
     status result = command->fence.task == 0
                         ? OK
-                        : streams_writer_of(&context.catalog, &context.jobs, command->fence.task,
-                                            command->fence.fence, &context.pipeline);
+                        : pipelines_writer_of(&context.catalog, &context.jobs, command->fence.task,
+                                              command->fence.fence, &context.pipeline);
     if (is_ok(result))
         result = authorize(command, &context);
     owned__guard(command, &context);

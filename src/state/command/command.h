@@ -25,7 +25,7 @@
 #include "state/catalog/catalog.h"
 #include "state/etcd/fence.h"
 #include "state/etcd/keyspace.h"
-#include "state/pipelines/streams.h"
+#include "state/pipelines/pipelines.h"
 
 struct command;
 
@@ -34,10 +34,10 @@ struct command_context {
     struct catalog_context catalog;
     struct jobs_context jobs;
     struct keyspace_context keyspace;
-    struct access_context access;    /* only for the command of a client */
-    struct streams_writer *pipeline; /* of the command's task; NULL: none */
-    bool had_happened;               /* a commit was sent again without an idempotency key */
-    size_t kept;                     /* a failure rewinds the batch to this mark */
+    struct access_context access;      /* only for the command of a client */
+    struct pipelines_writer *pipeline; /* of the command's task; NULL: none */
+    bool had_happened;                 /* a commit was sent again without an idempotency key */
+    size_t kept;                       /* a failure rewinds the batch to this mark */
 };
 
 /* A kind of change. Operations are constants; logs name them. */

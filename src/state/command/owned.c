@@ -22,12 +22,12 @@
 status command_check_owner(struct catalog_context *catalog, struct jobs_context *jobs,
                            const struct jobs_task *task)
 {
-    struct streams_writer *writer = NULL;
+    struct pipelines_writer *writer = NULL;
     if (task->work.owner.user.size == 0)
         return OK;
     if (!task->is_endless)
         return access_as_owner(catalog, &task->work.owner, access_check_work, &task->work);
-    TRY(streams_writer_of(catalog, jobs, task->id, task->fence, &writer));
+    TRY(pipelines_writer_of(catalog, jobs, task->id, task->fence, &writer));
     if (writer == NULL)
         return OK;
     const struct access_pipeline pipeline = {&writer->context.warehouse,
@@ -156,7 +156,7 @@ static status was_answered(struct command_context *context, const struct catalog
 
 struct owned_request {
     const struct catalog_request *request;
-    const struct streams_writer *pipeline; /* NULL: the task is no pipeline's */
+    const struct pipelines_writer *pipeline; /* NULL: the task is no pipeline's */
 };
 
 static status check_for_owner(struct access_context *access, const void *user)

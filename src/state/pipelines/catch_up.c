@@ -7,11 +7,11 @@
  *
  * Workers compare this time with how long a compacted topic keeps its deletes.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 enum { IDLE_WRITE_MS = 600000, GRACE_MS = 60000 };
 
-void catch_up__report(struct streams_partition *partition, uint64_t now_ms)
+void catch_up__report(struct pipelines_partition *partition, uint64_t now_ms)
 {
     if (partition->next >= partition->end) {
         if (partition->goal_ms != 0 || now_ms < partition->caught_up_ms ||
@@ -31,18 +31,18 @@ void catch_up__report(struct streams_partition *partition, uint64_t now_ms)
 }
 
 /* Without the grace, a topic that keeps deletes only for moments could never be read. */
-void catch_up__begin(struct streams_partition *partition, uint64_t now_ms)
+void catch_up__begin(struct pipelines_partition *partition, uint64_t now_ms)
 {
     catch_up__set(partition, now_ms + GRACE_MS);
 }
 
-void catch_up__commit(struct streams_partition *partition)
+void catch_up__commit(struct pipelines_partition *partition)
 {
     if (partition->goal_ms != 0 && partition->next >= partition->goal)
         catch_up__set(partition, partition->goal_ms);
 }
 
-void catch_up__set(struct streams_partition *partition, uint64_t time_ms)
+void catch_up__set(struct pipelines_partition *partition, uint64_t time_ms)
 {
     partition->caught_up_ms = time_ms;
     partition->goal_ms = 0;

@@ -10,26 +10,26 @@
  */
 #include "state/catalog/lookup.h"
 #include "state/jobs/jobs_bugs.h"
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 #include <inttypes.h>
 
 struct commit {
-    struct streams_writer *writer;
-    struct streams_context *context;
-    struct streams_pipeline *pipeline;
+    struct pipelines_writer *writer;
+    struct pipelines_context *context;
+    struct pipelines_row *pipeline;
     const struct json *json; /* the member "pipeline"; NULL: the request has none */
     const struct json *offsets;
     uint32_t slot;
-    struct streams_counts counts;
+    struct pipelines_counts counts;
     uint64_t replayed, oldest_ms;
-    struct streams_change changes[PIPELINE_TABLES_MAX + 1]; /* one more for rejected messages */
+    struct pipelines_change changes[PIPELINE_TABLES_MAX + 1]; /* one more for rejected messages */
     size_t change_count;
 };
 
 /* --- the writer --- */
 
-static status find_pipeline(struct streams_writer *writer, const struct jobs_task *task)
+static status find_pipeline(struct pipelines_writer *writer, const struct jobs_task *task)
 {
     const struct catalog_context *catalog = writer->context.catalog;
     struct json_limits limits = json_limits_request();
@@ -40,20 +40,20 @@ static status find_pipeline(struct streams_writer *writer, const struct jobs_tas
     (void)json_as_str(json_get(input, "pipeline"), &name);
     TRY(catalog_warehouse_get(catalog->view, catalog->arena, warehouse, catalog->options,
                               catalog->diag, &writer->context.warehouse));
-    return streams_get(&writer->context, name, &writer->pipeline);
+    return pipelines_get(&writer->context, name, &writer->pipeline);
 }
 
-status streams_writer_of(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t id,
-                         uint64_t fence, struct streams_writer **out)
+status pipelines_writer_of(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t id,
+                           uint64_t fence, struct pipelines_writer **out)
 {
     struct jobs_task task;
     *out = NULL;
     status found = jobs_get_task(jobs, id, &task);
     if (is_ok(found) && task.is_endless) {
-        struct streams_writer *writer = ARENA_NEW(catalog->arena, struct streams_writer);
+        struct pipelines_writer *writer = ARENA_NEW(catalog->arena, struct pipelines_writer);
         if (writer == NULL)
             return FAIL(catalog->diag, NOMEM, "could not read a pipeline: no memory");
-        *writer = (struct streams_writer){
+        *writer = (struct pipelines_writer){
             .context = {.catalog = catalog, .jobs = jobs}, .task = id, .fence = fence};
         found = find_pipeline(writer, &task);
         *out = is_ok(found) ? writer : NULL;
@@ -64,8 +64,8 @@ status streams_writer_of(struct catalog_context *catalog, struct jobs_context *j
     return OK;
 }
 
-bool streams_writer_has_table(const struct streams_writer *writer, struct str warehouse,
-                              const struct catalog_ident *table)
+bool pipelines_writer_has_table(const struct pipelines_writer *writer, struct str warehouse,
+                                const struct catalog_ident *table)
 {
     const struct pipeline_definition *definition = &writer->pipeline.definition;
     struct str level;
@@ -81,7 +81,7 @@ bool streams_writer_has_table(const struct streams_writer *writer, struct str wa
     return pipeline_has_table(definition, table->name);
 }
 
-bool streams_is_commit(const struct catalog_request *request)
+bool pipelines_is_commit(const struct catalog_request *request)
 {
     return request->op == CATALOG_TRANSACTION_COMMIT &&
            !json_is_null(json_get(request->body, "pipeline"));
@@ -92,7 +92,7 @@ bool streams_is_commit(const struct catalog_request *request)
 static status check_table(struct commit *commit, const struct catalog_request *request,
                           const struct catalog_ident *table)
 {
-    if (streams_writer_has_table(commit->writer, request->warehouse, table))
+    if (pipelines_writer_has_table(commit->writer, request->warehouse, table))
         return OK;
     return FAIL(commit->context->catalog->diag, DENIED,
                 "the table %.*s is not one of the pipeline %.*s",
@@ -115,11 +115,11 @@ static status check_create(struct commit *commit, const struct catalog_request *
 /* Notes the current snapshot of a table of the commit. */
 static status note_table(struct commit *commit, struct str table)
 {
-    struct streams_change *change = &commit->changes[commit->change_count];
+    struct pipelines_change *change = &commit->changes[commit->change_count];
     for (size_t i = 0; i < commit->change_count; i++)
         if (str_eq(commit->changes[i].table, table))
             return OK;
-    *change = (struct streams_change){.table = table};
+    *change = (struct pipelines_change){.table = table};
     TRY(tables__look(commit->context, commit->pipeline, change));
     change->parent = change->snapshot;
     commit->change_count++;
@@ -166,7 +166,7 @@ static status read_commit(struct commit *commit, const struct catalog_request *r
     if (!str_eq(name, commit->pipeline->name) ||
         !str_eq(warehouse, commit->context->warehouse.name))
         return FAIL(catalog->diag, FENCED, "the task belongs to another pipeline");
-    TRY(streams__list_of(commit->context, commit->json, "offsets", &commit->offsets));
+    TRY(pipelines__list_of(commit->context, commit->json, "offsets", &commit->offsets));
     TRY(read_count(commit, commit->json, "messages", &commit->counts.messages));
     TRY(read_count(commit, commit->json, "rows", &commit->counts.rows));
     TRY(read_count(commit, commit->json, "rejected", &commit->counts.rejected));
@@ -177,7 +177,7 @@ static status read_commit(struct commit *commit, const struct catalog_request *r
 
 /* --- offsets --- */
 
-static status check_from(const struct commit *commit, const struct streams_partition *partition,
+static status check_from(const struct commit *commit, const struct pipelines_partition *partition,
                          bool is_known, int64_t from)
 {
     struct diag *diag = commit->context->catalog->diag;
@@ -196,34 +196,34 @@ static status check_from(const struct commit *commit, const struct streams_parti
 static status move_offset(struct commit *commit, const struct json *item, struct json_writer *past)
 {
     struct diag *diag = commit->context->catalog->diag;
-    struct streams_partition partition;
+    struct pipelines_partition partition;
     struct str mark = STR("");
     int64_t from = -1, next = -1;
     uint64_t bytes = 0;
     bool is_known = false, found = false;
-    TRY(streams__partition(commit->context, commit->pipeline, item, &partition, &is_known));
+    TRY(pipelines__partition(commit->context, commit->pipeline, item, &partition, &is_known));
     TRY(read_count(commit, item, "bytes", &bytes));
     TRY(json_opt_str(item, "mark", "an offset", diag, &mark, &found));
     if (!json_as_i64(json_get(item, "from"), &from) ||
         !json_as_i64(json_get(item, "next"), &next) || from < 0 || next < from ||
-        mark.size > STREAMS_MARK_MAX)
+        mark.size > PIPELINES_MARK_MAX)
         return FAIL(diag, INVALID,
                     "an offset needs 0 <= \"from\" <= \"next\", and its \"mark\" has at most %d "
                     "bytes",
-                    STREAMS_MARK_MAX);
+                    PIPELINES_MARK_MAX);
     TRY(check_from(commit, &partition, is_known, from));
     fields_write(past, &history__offset_fields, &partition);
-    TRY(streams__position(commit->context, commit->pipeline, item, "position",
-                          &partition.position));
+    TRY(pipelines__position(commit->context, commit->pipeline, item, "position",
+                            &partition.position));
     if (next > from || found)
         partition.mark = mark;
     partition.next = next;
     partition.end = i64_max(partition.end, next);
     catch_up__commit(&partition);
     (void)json_as_i64(json_get(item, "timestamp-ms"), &partition.timestamp_ms);
-    spread__measure(&partition, (uint64_t)(next - from), bytes, streams__now(commit->context));
+    spread__measure(&partition, (uint64_t)(next - from), bytes, pipelines__now(commit->context));
     commit->counts.bytes += bytes;
-    return streams__put_partition(commit->context, commit->pipeline, &partition);
+    return pipelines__put_partition(commit->context, commit->pipeline, &partition);
 }
 
 static status move_offsets(struct commit *commit, struct buf *past)
@@ -246,7 +246,7 @@ static status follow_tables(struct commit *commit, struct buf *past)
     json_writer_init(&w, past);
     jw_array(&w);
     for (size_t i = 0; i < commit->change_count; i++) {
-        struct streams_change *change = &commit->changes[i];
+        struct pipelines_change *change = &commit->changes[i];
         TRY(tables__look(commit->context, commit->pipeline, change));
         if (change->snapshot == change->parent)
             continue;
@@ -265,9 +265,9 @@ static status follow_tables(struct commit *commit, struct buf *past)
 static status follow(struct commit *commit, const struct catalog_response *response,
                      struct str offsets)
 {
-    struct streams_pipeline *pipeline = commit->pipeline;
+    struct pipelines_row *pipeline = commit->pipeline;
     const struct catalog_context *catalog = commit->context->catalog;
-    uint64_t now_ms = streams__now(commit->context);
+    uint64_t now_ms = pipelines__now(commit->context);
     struct buf changes;
     buf_init(&changes, catalog->arena, SIZE_MAX);
     TRY(follow_tables(commit, &changes));
@@ -292,7 +292,7 @@ static status follow(struct commit *commit, const struct catalog_response *respo
     TRY(rejections__take(commit->context, pipeline, commit->json));
     TRY(history__add(commit->context, pipeline, &commit->counts, offsets, buf_view(&changes)));
     TRY(spread__even(commit->context, pipeline, commit->slot));
-    return streams__put(commit->context, pipeline);
+    return pipelines__put(commit->context, pipeline);
 }
 
 /* --- the request --- */
@@ -304,7 +304,8 @@ static status block_if_lost(struct commit *commit)
         TRY(tables__check(commit->context, commit->pipeline, commit->changes[i].table, &lost));
     if (lost.size == 0)
         return OK;
-    TRY(streams__block(commit->context, commit->pipeline, STREAMS_TABLE_CHANGED, STR(""), lost));
+    TRY(pipelines__block(commit->context, commit->pipeline, PIPELINES_TABLE_CHANGED, STR(""),
+                         lost));
     commit->writer->has_blocked = true;
     return FAIL(commit->context->catalog->diag, FENCED, "the pipeline is blocked: %.*s",
                 STR_ARG(lost));
@@ -312,10 +313,10 @@ static status block_if_lost(struct commit *commit)
 
 static status check(struct commit *commit, const struct catalog_request *request)
 {
-    const struct streams_writer *writer = commit->writer;
-    TRY(streams__slot(commit->context, commit->pipeline, writer->task, writer->fence,
-                      &commit->slot));
-    if (streams_is_commit(request))
+    const struct pipelines_writer *writer = commit->writer;
+    TRY(pipelines__slot(commit->context, commit->pipeline, writer->task, writer->fence,
+                        &commit->slot));
+    if (pipelines_is_commit(request))
         TRY(read_commit(commit, request));
     switch ((int)request->op) {
     case CATALOG_TABLE_CREATE: return check_create(commit, request);
@@ -344,8 +345,8 @@ static status check_first(struct commit *commit, const struct catalog_request *r
     return block_if_lost(commit);
 }
 
-status streams_mutate(struct streams_writer *writer, const struct catalog_request *request,
-                      struct catalog_response *out)
+status pipelines_mutate(struct pipelines_writer *writer, const struct catalog_request *request,
+                        struct catalog_response *out)
 {
     struct commit commit = {writer, &writer->context, &writer->pipeline, .json = NULL};
     struct catalog_context *catalog = writer->context.catalog;

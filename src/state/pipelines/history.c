@@ -2,10 +2,10 @@
 /*
  * history.c - the last commits of a pipeline, with all that is needed to undo them.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 #define OFFSET(name, kind, member, flags)                                                          \
-    FIELD(struct streams_partition, name, FIELD_##kind, member, flags)
+    FIELD(struct pipelines_partition, name, FIELD_##kind, member, flags)
 static const struct field offset_items[] = {OFFSET("topic", TEXT, topic, 0),
                                             OFFSET("partition", U32, partition, FIELD_ALWAYS),
                                             OFFSET("next", I64, next, FIELD_ALWAYS),
@@ -15,7 +15,7 @@ static const struct field offset_items[] = {OFFSET("topic", TEXT, topic, 0),
 const struct fields history__offset_fields = {offset_items, COUNTOF(offset_items),
                                               "an earlier offset", .row_status = STATUS_CORRUPT};
 
-#define PAST(name, kind, member) FIELD(struct streams_past, name, FIELD_##kind, member, 0)
+#define PAST(name, kind, member) FIELD(struct pipelines_past, name, FIELD_##kind, member, 0)
 static const struct field past_items[] = {
     PAST("time-ms", U64, time_ms),    PAST("messages", U64, counts.messages),
     PAST("rows", U64, counts.rows),   PAST("rejected", U64, counts.rejected),
@@ -24,26 +24,26 @@ static const struct field past_items[] = {
 static const struct fields past_fields = {past_items, COUNTOF(past_items), "a pipeline's commit",
                                           .row_status = STATUS_CORRUPT};
 
-static struct key past_key(const struct streams_context *context,
-                           const struct streams_pipeline *pipeline, uint64_t number)
+static struct key past_key(const struct pipelines_context *context,
+                           const struct pipelines_row *pipeline, uint64_t number)
 {
-    struct key key = streams__key(context, pipeline, KEY_PIPELINE_HISTORY);
+    struct key key = pipelines__key(context, pipeline, KEY_PIPELINE_HISTORY);
     key_u64(&key, number);
     return key;
 }
 
-static status read_past(struct streams_context *context, const struct streams_pipeline *pipeline,
-                        uint64_t number, struct streams_past *out)
+static status read_past(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                        uint64_t number, struct pipelines_past *out)
 {
     struct key key = past_key(context, pipeline, number);
     bool found = false;
     ASSERT(number >= pipeline->history_first && number < pipeline->history_next);
-    *out = (struct streams_past){.counts.commits = 1};
-    TRY(streams__read(context, &key, &past_fields, out, &found));
+    *out = (struct pipelines_past){.counts.commits = 1};
+    TRY(pipelines__read(context, &key, &past_fields, out, &found));
     return found ? OK : FAIL(context->catalog->diag, CORRUPT, "a pipeline's commit is missing");
 }
 
-static status size_of(struct streams_context *context, const struct key *key, uint64_t *out)
+static status size_of(struct pipelines_context *context, const struct key *key, uint64_t *out)
 {
     struct str row;
     bool found = false;
@@ -52,7 +52,7 @@ static status size_of(struct streams_context *context, const struct key *key, ui
     return OK;
 }
 
-static status remove_past(struct streams_context *context, struct streams_pipeline *pipeline,
+static status remove_past(struct pipelines_context *context, struct pipelines_row *pipeline,
                           uint64_t number)
 {
     struct key key = past_key(context, pipeline, number);
@@ -62,21 +62,21 @@ static status remove_past(struct streams_context *context, struct streams_pipeli
     return kv_delete(context->catalog->batch, key_str(&key), context->catalog->diag);
 }
 
-status history__add(struct streams_context *context, struct streams_pipeline *pipeline,
-                    const struct streams_counts *counts, struct str offsets, struct str changes)
+status history__add(struct pipelines_context *context, struct pipelines_row *pipeline,
+                    const struct pipelines_counts *counts, struct str offsets, struct str changes)
 {
     const struct catalog_context *catalog = context->catalog;
-    struct streams_past past = {.time_ms = streams__now(context), .counts = *counts};
+    struct pipelines_past past = {.time_ms = pipelines__now(context), .counts = *counts};
     struct key key = past_key(context, pipeline, pipeline->history_next++);
     struct json_limits limits = json_limits_document();
     uint64_t size = 0;
     TRY(json_parse(catalog->arena, offsets, &limits, catalog->diag, &past.offsets));
     TRY(json_parse(catalog->arena, changes, &limits, catalog->diag, &past.changes));
-    TRY(streams__write(context, &key, &past_fields, &past));
+    TRY(pipelines__write(context, &key, &past_fields, &past));
     TRY(size_of(context, &key, &size));
     pipeline->history_bytes += size;
-    while (pipeline->history_next - pipeline->history_first > STREAMS_HISTORY_MAX ||
-           (pipeline->history_bytes > STREAMS_HISTORY_BYTES_MAX &&
+    while (pipeline->history_next - pipeline->history_first > PIPELINES_HISTORY_MAX ||
+           (pipeline->history_bytes > PIPELINES_HISTORY_BYTES_MAX &&
             pipeline->history_first < pipeline->history_next)) {
         TRY(read_past(context, pipeline, pipeline->history_first, &past));
         TRY(remove_past(context, pipeline, pipeline->history_first++));
@@ -85,23 +85,23 @@ status history__add(struct streams_context *context, struct streams_pipeline *pi
     return OK;
 }
 
-status history__last(struct streams_context *context, const struct streams_pipeline *pipeline,
-                     struct streams_past *out)
+status history__last(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                     struct pipelines_past *out)
 {
     return read_past(context, pipeline, pipeline->history_next - 1, out);
 }
 
-status history__remove_last(struct streams_context *context, struct streams_pipeline *pipeline)
+status history__remove_last(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
     ASSERT(pipeline->history_next > pipeline->history_first);
     return remove_past(context, pipeline, --pipeline->history_next);
 }
 
-status history__clear(struct streams_context *context, struct streams_pipeline *pipeline)
+status history__clear(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
-    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_HISTORY);
+    struct key prefix = pipelines__key(context, pipeline, KEY_PIPELINE_HISTORY);
     pipeline->history_first = pipeline->history_next;
     pipeline->history_bytes = 0;
-    pipeline->forgotten_ms = streams__now(context);
-    return streams__delete_all(context, &prefix);
+    pipeline->forgotten_ms = pipelines__now(context);
+    return pipelines__delete_all(context, &prefix);
 }

@@ -5,7 +5,7 @@
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
 #include "state/kv/cluster_version.h"
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 /* --- the definition --- */
 
@@ -29,7 +29,7 @@ static status make_namespace(struct catalog_context *catalog, struct str warehou
 }
 
 /* Workers may not make namespaces. The name of the table is checked on the way. */
-static status make_namespaces(struct streams_context *context,
+static status make_namespaces(struct pipelines_context *context,
                               const struct pipeline_definition *definition)
 {
     struct catalog_context *catalog = context->catalog;
@@ -45,8 +45,8 @@ static status make_namespaces(struct streams_context *context,
     return OK;
 }
 
-static status take_definition(struct streams_context *context, const struct json *given,
-                              struct streams_pipeline *pipeline)
+static status take_definition(struct pipelines_context *context, const struct json *given,
+                              struct pipelines_row *pipeline)
 {
     static const char *const secret[] = {"secrets", NULL};
     const struct catalog_context *catalog = context->catalog;
@@ -72,49 +72,48 @@ static status take_definition(struct streams_context *context, const struct json
     return make_namespaces(context, &pipeline->definition);
 }
 
-status streams_create(struct streams_context *context, const struct json *definition,
-                      struct str secrets)
+status pipelines_create(struct pipelines_context *context, const struct json *definition,
+                        struct str secrets)
 {
     /* The index of the entry is unique in the cluster. */
-    struct streams_pipeline pipeline = {.id = context->jobs->index, .secrets = secrets};
+    struct pipelines_row pipeline = {.id = context->jobs->index, .secrets = secrets};
     struct diag *diag = context->catalog->diag;
     struct str *names;
     size_t count;
     TRY(take_definition(context, definition, &pipeline));
-    TRY(streams_list(context, &names, &count));
+    TRY(pipelines_list(context, &names, &count));
     for (size_t i = 0; i < count; i++)
         if (str_eq(names[i], pipeline.name))
             return FAIL(diag, ALREADY_EXISTS, "Pipeline already exists: %.*s",
                         STR_ARG(pipeline.name));
-    if (count >= STREAMS_PIPELINES_MAX)
+    if (count >= PIPELINES_COUNT_MAX)
         return FAIL(diag, ILLEGAL_ARGUMENT, "a warehouse has at most %d pipelines",
-                    STREAMS_PIPELINES_MAX);
-    TRY(streams__put_definition(context, &pipeline));
-    return streams__restart(context, &pipeline);
+                    PIPELINES_COUNT_MAX);
+    TRY(pipelines__put_definition(context, &pipeline));
+    return pipelines__restart(context, &pipeline);
 }
 
 /* The offsets of other topics are kept for the day when they come back. Only workers match a
  * pattern, so with a new pattern each partition waits for a report. */
-static status follow_topics(struct streams_context *context,
-                            const struct streams_pipeline *pipeline)
+static status follow_topics(struct pipelines_context *context, const struct pipelines_row *pipeline)
 {
-    struct streams_partition *partitions;
+    struct pipelines_partition *partitions;
     size_t count;
-    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    TRY(pipelines_partitions(context, pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++) {
         partitions[i].is_dormant =
             !pipeline_names_topic(&pipeline->definition, partitions[i].topic);
-        TRY(streams__put_partition(context, pipeline, &partitions[i]));
+        TRY(pipelines__put_partition(context, pipeline, &partitions[i]));
     }
     return OK;
 }
 
 /* A table stays with its topic or route, unless the definition can no longer name that. */
-static status release_tables(struct streams_context *context,
-                             const struct streams_pipeline *pipeline, struct str route_before)
+static status release_tables(struct pipelines_context *context,
+                             const struct pipelines_row *pipeline, struct str route_before)
 {
     const struct pipeline_definition *now = &pipeline->definition;
-    struct streams_change *tables;
+    struct pipelines_change *tables;
     size_t count;
     TRY(tables__list(context, pipeline, &tables, &count));
     for (size_t i = 0; i < count; i++)
@@ -147,11 +146,11 @@ static const char *changed_receiver(const struct json *before, const struct json
                : check;
 }
 
-status streams_check_receivers(struct streams_context *context, struct str name,
-                               const struct json *definition)
+status pipelines_check_receivers(struct pipelines_context *context, struct str name,
+                                 const struct json *definition)
 {
-    struct streams_pipeline pipeline;
-    TRY(streams_get(context, name, &pipeline));
+    struct pipelines_row pipeline;
+    TRY(pipelines_get(context, name, &pipeline));
     const char *field = changed_receiver(pipeline.json, definition);
     if (field == NULL || pipeline.secrets.size == 0)
         return OK;
@@ -161,11 +160,11 @@ status streams_check_receivers(struct streams_context *context, struct str name,
                 field);
 }
 
-status streams_replace(struct streams_context *context, struct str name,
-                       const struct json *definition, const struct str *secrets)
+status pipelines_replace(struct pipelines_context *context, struct str name,
+                         const struct json *definition, const struct str *secrets)
 {
-    struct streams_pipeline pipeline;
-    TRY(streams_get(context, name, &pipeline));
+    struct pipelines_row pipeline;
+    TRY(pipelines_get(context, name, &pipeline));
     const struct pipeline_definition before = pipeline.definition;
     const struct pipeline_definition *now = &pipeline.definition;
     bool has_other_tables = false;
@@ -192,49 +191,49 @@ status streams_replace(struct streams_context *context, struct str name,
         TRY(follow_topics(context, &pipeline));
     if (before.tasks != now->tasks)
         TRY(spread__anew(context, &pipeline));
-    TRY(streams__put_definition(context, &pipeline));
-    return streams__restart(context, &pipeline);
+    TRY(pipelines__put_definition(context, &pipeline));
+    return pipelines__restart(context, &pipeline);
 }
 
-status streams_delete(struct streams_context *context, struct str name)
+status pipelines_delete(struct pipelines_context *context, struct str name)
 {
-    struct streams_pipeline pipeline;
-    TRY(streams_get(context, name, &pipeline));
-    TRY(streams__cancel_tasks(context, &pipeline));
-    return streams__delete(context, &pipeline);
+    struct pipelines_row pipeline;
+    TRY(pipelines_get(context, name, &pipeline));
+    TRY(pipelines__cancel_tasks(context, &pipeline));
+    return pipelines__delete(context, &pipeline);
 }
 
 /* --- pausing and resuming --- */
 
-status streams_pause(struct streams_context *context, struct str name)
+status pipelines_pause(struct pipelines_context *context, struct str name)
 {
-    struct streams_pipeline pipeline;
-    TRY(streams_get(context, name, &pipeline));
+    struct pipelines_row pipeline;
+    TRY(pipelines_get(context, name, &pipeline));
     pipeline.is_paused = true;
-    return streams__restart(context, &pipeline);
+    return pipelines__restart(context, &pipeline);
 }
 
-status streams_stop_all(struct streams_context *context)
+status pipelines_stop_all(struct pipelines_context *context)
 {
     struct str *names;
     size_t count;
-    TRY(streams_list(context, &names, &count));
+    TRY(pipelines_list(context, &names, &count));
     for (size_t i = 0; i < count; i++)
-        TRY(streams_pause(context, names[i]));
+        TRY(pipelines_pause(context, names[i]));
     return OK;
 }
 
-static bool is_in_question(const struct streams_pipeline *pipeline, struct str from,
-                           const struct streams_partition *partition)
+static bool is_in_question(const struct pipelines_row *pipeline, struct str from,
+                           const struct pipelines_partition *partition)
 {
     /* The table was emptied, so all that feeds it is read again. */
-    if (pipeline->question == STREAMS_DELETES_MISSED && str_is(from, "earliest"))
+    if (pipeline->question == PIPELINES_DELETES_MISSED && str_is(from, "earliest"))
         return str_eq(partition->topic, pipeline->question_topic) ||
                !pipeline_has_table_for_each_topic(&pipeline->definition);
     /* A question names one topic. The next report asks about the next one. */
-    if (streams__names_partitions(pipeline->question))
+    if (pipelines__names_partitions(pipeline->question))
         return partition->is_in_question && str_eq(partition->topic, pipeline->question_topic);
-    return pipeline->question != STREAMS_TOPIC_CHANGED ||
+    return pipeline->question != PIPELINES_TOPIC_CHANGED ||
            str_eq(partition->topic, pipeline->question_topic);
 }
 
@@ -243,64 +242,64 @@ static bool moves_offsets(struct str from)
     return str_is(from, "earliest") || str_is(from, "latest");
 }
 
-static void answer_for(const struct streams_pipeline *pipeline, struct str from,
-                       struct streams_partition *partition)
+static void answer_for(const struct pipelines_row *pipeline, struct str from,
+                       struct pipelines_partition *partition)
 {
     if (str_is(from, "reject"))
         partition->rejects_before = pipeline->question_offset + 1;
-    if (pipeline->question >= STREAMS_KEY_CHANGED) /* the topic is not in doubt */
+    if (pipeline->question >= PIPELINES_KEY_CHANGED) /* the topic is not in doubt */
         return;
     partition->mark = STR("");
     if (!moves_offsets(from))
         return;
-    partition->next = str_is(from, "earliest") ? STREAMS_EARLIEST : STREAMS_LATEST;
+    partition->next = str_is(from, "earliest") ? PIPELINES_EARLIEST : PIPELINES_LATEST;
     partition->position = STR("");
     partition->timestamp_ms = partition->rejects_before = 0;
     catch_up__set(partition, 0);
 }
 
-static status answer(struct streams_context *context, struct streams_pipeline *pipeline,
+static status answer(struct pipelines_context *context, struct pipelines_row *pipeline,
                      struct str from)
 {
-    struct streams_partition *partitions;
+    struct pipelines_partition *partitions;
     size_t count;
-    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    TRY(pipelines_partitions(context, pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++) {
-        struct streams_partition *partition = &partitions[i];
+        struct pipelines_partition *partition = &partitions[i];
         if (is_in_question(pipeline, from, partition))
             answer_for(pipeline, from, partition);
         /* Other tasks would ask about their partitions of the topic, for the same pause. */
-        if (pipeline->question == STREAMS_DELETES_MISSED &&
+        if (pipeline->question == PIPELINES_DELETES_MISSED &&
             str_eq(partition->topic, pipeline->question_topic))
-            catch_up__begin(partition, streams__now(context));
+            catch_up__begin(partition, pipelines__now(context));
         partition->is_in_question = false;
-        TRY(streams__put_partition(context, pipeline, partition));
+        TRY(pipelines__put_partition(context, pipeline, partition));
     }
-    if (pipeline->question == STREAMS_CLUSTER_CHANGED)
+    if (pipeline->question == PIPELINES_CLUSTER_CHANGED)
         pipeline->cluster_id = STR("");
-    if (pipeline->question == STREAMS_TABLE_CHANGED)
+    if (pipeline->question == PIPELINES_TABLE_CHANGED)
         TRY(tables__forget(context, pipeline));
-    if (moves_offsets(from) || pipeline->question == STREAMS_TABLE_CHANGED)
+    if (moves_offsets(from) || pipeline->question == PIPELINES_TABLE_CHANGED)
         TRY(history__clear(context, pipeline)); /* P4 */
-    pipeline->question = STREAMS_NO_QUESTION;
+    pipeline->question = PIPELINES_NO_QUESTION;
     pipeline->question_topic = pipeline->question_text = STR("");
     pipeline->question_offset = 0;
     return OK;
 }
 
 /* Another program has read on, and may have met partitions that the pipeline has not. */
-static status set_offsets(struct streams_context *context, struct streams_pipeline *pipeline,
+static status set_offsets(struct pipelines_context *context, struct pipelines_row *pipeline,
                           const struct json *offsets)
 {
     struct diag *diag = context->catalog->diag;
-    struct streams_loads loads;
+    struct pipelines_loads loads;
     const struct json *item;
     TRY(spread__loads(context, pipeline, &loads));
     for (struct json_iter iter = json_iter(offsets); json_next(&iter, NULL, &item);) {
-        struct streams_partition partition;
+        struct pipelines_partition partition;
         bool found = false;
-        TRY(streams__partition(context, pipeline, item, &partition, &found));
-        TRY(streams__position(context, pipeline, item, "position", &partition.position));
+        TRY(pipelines__partition(context, pipeline, item, &partition, &found));
+        TRY(pipelines__position(context, pipeline, item, "position", &partition.position));
         if (pipeline->definition.is_pulsar)
             partition.next = partition.end; /* its offsets only count, and none is given twice */
         else if (!json_as_i64(json_get(item, "next"), &partition.next) || partition.next < 0)
@@ -319,22 +318,22 @@ static status set_offsets(struct streams_context *context, struct streams_pipeli
         partition.mark = STR("");
         partition.timestamp_ms = partition.rejects_before = 0;
         catch_up__set(&partition, 0);
-        TRY(streams__put_partition(context, pipeline, &partition));
+        TRY(pipelines__put_partition(context, pipeline, &partition));
     }
     return history__clear(context, pipeline); /* P4 */
 }
 
-static status check_resume(const struct streams_pipeline *pipeline, struct str from,
+static status check_resume(const struct pipelines_row *pipeline, struct str from,
                            const struct json *offsets, struct diag *diag)
 {
-    bool is_blocked = pipeline->question != STREAMS_NO_QUESTION;
+    bool is_blocked = pipeline->question != PIPELINES_NO_QUESTION;
     bool moves = moves_offsets(from);
-    if (pipeline->question == STREAMS_REJECTED && !str_is(from, "same") && offsets == NULL)
+    if (pipeline->question == PIPELINES_REJECTED && !str_is(from, "same") && offsets == NULL)
         return str_is(from, "reject")
                    ? OK
                    : FAIL(diag, INVALID, "this question needs \"from\" (same or reject): %.*s",
                           STR_ARG(pipeline->question_text));
-    if (pipeline->question >= STREAMS_KEY_CHANGED && moves)
+    if (pipeline->question >= PIPELINES_KEY_CHANGED && moves)
         return FAIL(diag, INVALID, "this question is not about offsets: \"from\" is same");
     if (from.size > 0 && !moves && !str_is(from, "same"))
         return FAIL(diag, INVALID, "\"from\" is earliest, latest or same");
@@ -353,37 +352,38 @@ static status check_resume(const struct streams_pipeline *pipeline, struct str f
     return OK;
 }
 
-status streams_resume(struct streams_context *context, struct str name, const struct json *request)
+status pipelines_resume(struct pipelines_context *context, struct str name,
+                        const struct json *request)
 {
     struct diag *diag = context->catalog->diag;
-    struct streams_pipeline pipeline;
+    struct pipelines_row pipeline;
     const struct json *offsets, *value;
     struct str from = STR(""), key;
     bool found;
-    TRY(streams_get(context, name, &pipeline));
+    TRY(pipelines_get(context, name, &pipeline));
     for (struct json_iter iter = json_iter(request); json_next(&iter, &key, &value);)
         if (!str_is(key, "from") && !str_is(key, "offsets"))
             return FAIL(diag, INVALID, "a request to resume has only \"from\" and \"offsets\"");
     if (request != NULL)
         TRY(json_opt_str(request, "from", "the request", diag, &from, &found));
-    TRY(streams__list_of(context, request, "offsets", &offsets));
+    TRY(pipelines__list_of(context, request, "offsets", &offsets));
     if (str_is(from, "filled") && offsets == NULL) /* whatever its state is, that stays */
         return tables__are_filled(context, &pipeline);
     TRY(check_resume(&pipeline, from, offsets, diag));
     if (pipeline.slots.count > 0)
         return OK;
-    if (pipeline.question != STREAMS_NO_QUESTION)
+    if (pipeline.question != PIPELINES_NO_QUESTION)
         TRY(answer(context, &pipeline, from.size > 0 ? from : STR("same")));
     if (offsets != NULL)
         TRY(set_offsets(context, &pipeline, offsets));
     pipeline.is_paused = false;
-    return streams__restart(context, &pipeline);
+    return pipelines__restart(context, &pipeline);
 }
 
-status streams_replay(struct streams_context *context, struct str name)
+status pipelines_replay(struct pipelines_context *context, struct str name)
 {
-    struct streams_pipeline pipeline;
-    TRY(streams_get(context, name, &pipeline));
+    struct pipelines_row pipeline;
+    TRY(pipelines_get(context, name, &pipeline));
     pipeline.replay++;
-    return streams__put(context, &pipeline);
+    return pipelines__put(context, &pipeline);
 }

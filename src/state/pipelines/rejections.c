@@ -5,24 +5,24 @@
  * A few reasons are counted. A new one takes the place of the rarest, and begins with its own
  * count, so no count is too high.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 enum { TELL_AGAIN_MS = 60000 };
 
 static const struct field reason_items[] = {
-    FIELD(struct streams_reason, "kind", FIELD_U32, kind, 0),
-    FIELD(struct streams_reason, "text", FIELD_TEXT, text, FIELD_NEEDED),
-    FIELD(struct streams_reason, "count", FIELD_U32, count, FIELD_NEEDED)};
+    FIELD(struct pipelines_reason, "kind", FIELD_U32, kind, 0),
+    FIELD(struct pipelines_reason, "text", FIELD_TEXT, text, FIELD_NEEDED),
+    FIELD(struct pipelines_reason, "count", FIELD_U32, count, FIELD_NEEDED)};
 static const struct fields reason_fields = {reason_items, COUNTOF(reason_items), "a reason"};
 
 static bool has_no_reasons(const void *at)
 {
-    return ((const struct streams_reasons *)at)->count == 0;
+    return ((const struct pipelines_reasons *)at)->count == 0;
 }
 
 static void write_reasons(struct json_writer *w, const void *at)
 {
-    const struct streams_reasons *reasons = at;
+    const struct pipelines_reasons *reasons = at;
     jw_array(w);
     for (size_t i = 0; i < reasons->count; i++)
         fields_write(w, &reason_fields, &reasons->items[i]);
@@ -30,12 +30,12 @@ static void write_reasons(struct json_writer *w, const void *at)
 }
 
 static status read_list(const struct json *list, struct arena *arena, struct diag *diag,
-                        struct streams_reasons *out)
+                        struct pipelines_reasons *out)
 {
     const struct json *item;
-    if (!json_is(list, JSON_ARRAY) || json_size(list) > STREAMS_REASONS_MAX)
+    if (!json_is(list, JSON_ARRAY) || json_size(list) > PIPELINES_REASONS_MAX)
         return FAIL(diag, INVALID, "\"reasons\" is an array of at most %d reasons",
-                    STREAMS_REASONS_MAX);
+                    PIPELINES_REASONS_MAX);
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
         TRY(fields_read(item, &reason_fields, false, arena, diag, &out->items[out->count++]));
     return OK;
@@ -48,7 +48,7 @@ static status read_reasons(const struct fields_reader *reader, const struct json
 
 const struct field_form rejections__reasons_form = {has_no_reasons, write_reasons, read_reasons};
 
-void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason reason)
+void pipelines_reasons_add(struct pipelines_reasons *reasons, struct pipelines_reason reason)
 {
     size_t at = 0;
     while (at < reasons->count && reasons->items[at].kind != reason.kind)
@@ -56,7 +56,7 @@ void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason 
     if (at < reasons->count)
         reason.count =
             (uint32_t)u64_min((uint64_t)reason.count + reasons->items[at].count, UINT32_MAX);
-    else if (at < STREAMS_REASONS_MAX)
+    else if (at < PIPELINES_REASONS_MAX)
         reasons->count++;
     else
         at--;
@@ -65,18 +65,18 @@ void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason 
     reasons->items[at] = reason;
 }
 
-static void note_news(struct streams_context *context, struct streams_pipeline *pipeline)
+static void note_news(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
-    uint64_t now_ms = streams__now(context);
+    uint64_t now_ms = pipelines__now(context);
     if (pipeline->rejection_ms == 0 || now_ms >= pipeline->rejection_ms + TELL_AGAIN_MS)
         pipeline->rejection_ms = now_ms;
 }
 
 /* A count of another state of the rejected table is old: another task has committed since. */
-static status take_missing(struct streams_context *context, struct streams_pipeline *pipeline,
+static status take_missing(struct pipelines_context *context, struct pipelines_row *pipeline,
                            const struct json *missing)
 {
-    struct streams_change table = {.table = pipeline->definition.rejected_table};
+    struct pipelines_change table = {.table = pipeline->definition.rejected_table};
     int64_t snapshot = 0;
     uint64_t count = 0;
     if (!json_as_u64(json_get(missing, "changes"), &count) || count >> 53 != 0 ||
@@ -89,26 +89,26 @@ static status take_missing(struct streams_context *context, struct streams_pipel
     return OK;
 }
 
-status rejections__take(struct streams_context *context, struct streams_pipeline *pipeline,
+status rejections__take(struct pipelines_context *context, struct pipelines_row *pipeline,
                         const struct json *said)
 {
     const struct json *list = json_get(said, "reasons"), *missing = json_get(said, "missing");
-    struct streams_reasons reasons = {.count = 0};
+    struct pipelines_reasons reasons = {.count = 0};
     bool may_store = false;
-    TRY(streams__has_0_3_3(context, &may_store));
+    TRY(pipelines__has_0_3_3(context, &may_store));
     if (!may_store)
         return OK;
     if (!json_is_null(list))
         TRY(read_list(list, context->catalog->arena, context->catalog->diag, &reasons));
     for (size_t i = reasons.count; i-- > 0;) {
-        reasons.items[i].text = str_cut(reasons.items[i].text, STREAMS_TEXT_MAX);
-        streams_reasons_add(&pipeline->reasons, reasons.items[i]);
+        reasons.items[i].text = str_cut(reasons.items[i].text, PIPELINES_TEXT_MAX);
+        pipelines_reasons_add(&pipeline->reasons, reasons.items[i]);
         note_news(context, pipeline);
     }
     return json_is_null(missing) ? OK : take_missing(context, pipeline, missing);
 }
 
-void rejections__undo(struct streams_pipeline *pipeline)
+void rejections__undo(struct pipelines_row *pipeline)
 {
     uint64_t rejected = pipeline->counts.rejected;
     for (size_t i = 0; i < pipeline->reasons.count; i++)

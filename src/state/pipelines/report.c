@@ -7,30 +7,30 @@
  * since the worker has asked them.
  */
 #include "state/kv/cluster_version.h"
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 #include <inttypes.h>
 
 enum { CLUSTER_ID_MAX = 255, TROUBLE_AGAIN_MS = 60000 };
 
 struct report {
-    struct streams_context *context;
-    struct streams_pipeline *pipeline;
+    struct pipelines_context *context;
+    struct pipelines_row *pipeline;
     const struct json *json;
     uint32_t slot;
     bool is_first; /* the pipeline had no partitions */
     bool has_0_3_3;
-    struct streams_loads loads;
+    struct pipelines_loads loads;
     /* The first reason to block the pipeline. */
-    enum streams_question question;
+    enum pipelines_question question;
     struct str topic, text;
     size_t truncated; /* partitions of that topic */
 };
 
-static void ask(struct report *report, enum streams_question question, struct str topic,
+static void ask(struct report *report, enum pipelines_question question, struct str topic,
                 struct str text)
 {
-    if (report->question != STREAMS_NO_QUESTION)
+    if (report->question != PIPELINES_NO_QUESTION)
         return;
     report->question = question;
     report->topic = topic;
@@ -51,7 +51,7 @@ static status take_cluster(struct report *report)
     if (known->size == 0)
         *known = id;
     if (id.size > 0 && !str_eq(id, *known))
-        ask(report, STREAMS_CLUSTER_CHANGED, STR(""),
+        ask(report, PIPELINES_CLUSTER_CHANGED, STR(""),
             arena_printf(catalog->arena,
                          "the brokers belong to the Kafka cluster %.*s, and the offsets to %.*s",
                          STR_ARG(id), STR_ARG(*known)));
@@ -59,9 +59,9 @@ static status take_cluster(struct report *report)
 }
 
 static status add_partition(struct report *report, const struct json *item, int64_t first,
-                            int64_t end, struct streams_partition *partition)
+                            int64_t end, struct pipelines_partition *partition)
 {
-    struct streams_pipeline *pipeline = report->pipeline;
+    struct pipelines_row *pipeline = report->pipeline;
     enum pipeline_start start = report->is_first ? pipeline->definition.start : PIPELINE_EARLIEST;
     int64_t at_time = -1;
     if (pipeline->partition_count++ >= PIPELINE_PARTITIONS_MAX)
@@ -76,32 +76,33 @@ static status add_partition(struct report *report, const struct json *item, int6
                                                  : i64_max(at_time, first);
     partition->end = i64_max(end, partition->next);
     partition->slot = spread__place(&report->loads);
-    partition->measured_ms = streams__now(report->context);
-    return streams__position(report->context, pipeline, item,
-                             start == PIPELINE_EARLIEST ? "first-position"
-                             : at_time < 0              ? "end-position"
-                                                        : "at-time-position",
-                             &partition->position);
+    partition->measured_ms = pipelines__now(report->context);
+    return pipelines__position(report->context, pipeline, item,
+                               start == PIPELINE_EARLIEST ? "first-position"
+                               : at_time < 0              ? "end-position"
+                                                          : "at-time-position",
+                               &partition->position);
 }
 
 /* A worker counts from the pipeline's position. While there is none it counts from 0, and the
  * offsets go on from the old end, so that none is given twice. */
 static status compare_counts(struct report *report, const struct json *item, int64_t first,
-                             int64_t end, struct streams_partition *partition)
+                             int64_t end, struct pipelines_partition *partition)
 {
-    const char *key = partition->next == STREAMS_EARLIEST ? "first-position" : "end-position";
+    const char *key = partition->next == PIPELINES_EARLIEST ? "first-position" : "end-position";
     if (partition->next < 0) {
         int64_t base = partition->end;
         if (__builtin_add_overflow(end, base, &end))
             return FAIL(report->context->catalog->diag, INVALID, "\"end\" is too large");
         first += base;
-        partition->next = partition->next == STREAMS_EARLIEST ? first : end;
-        TRY(streams__position(report->context, report->pipeline, item, key, &partition->position));
+        partition->next = partition->next == PIPELINES_EARLIEST ? first : end;
+        TRY(pipelines__position(report->context, report->pipeline, item, key,
+                                &partition->position));
     }
     partition->end = i64_max(end, partition->next);
     partition->is_in_question = first > partition->next;
     if (partition->is_in_question)
-        ask(report, STREAMS_TRUNCATED, partition->topic,
+        ask(report, PIPELINES_TRUNCATED, partition->topic,
             arena_printf(report->context->catalog->arena,
                          "Pulsar may have deleted messages that no table has: partition %" PRIu32
                          " of %.*s no longer has the position %.*s, at which the pipeline %s",
@@ -115,23 +116,23 @@ static status compare_counts(struct report *report, const struct json *item, int
 }
 
 static void compare(struct report *report, int64_t first, int64_t end,
-                    struct streams_partition *partition)
+                    struct pipelines_partition *partition)
 {
     struct arena *arena = report->context->catalog->arena;
     partition->end = end;
     if (partition->next < 0)
-        partition->next = partition->next == STREAMS_EARLIEST ? first : end;
+        partition->next = partition->next == PIPELINES_EARLIEST ? first : end;
     partition->is_in_question = first > partition->next;
-    if (report->question != STREAMS_NO_QUESTION)
+    if (report->question != PIPELINES_NO_QUESTION)
         return;
     if (partition->is_in_question)
-        ask(report, STREAMS_TRUNCATED, partition->topic,
+        ask(report, PIPELINES_TRUNCATED, partition->topic,
             arena_printf(arena,
                          "Kafka has deleted messages that no table has: partition %" PRIu32
                          " of %.*s begins at offset %" PRId64 ", and the pipeline is at %" PRId64,
                          partition->partition, STR_ARG(partition->topic), first, partition->next));
     else if (end < partition->next)
-        ask(report, STREAMS_TOPIC_CHANGED, partition->topic,
+        ask(report, PIPELINES_TOPIC_CHANGED, partition->topic,
             arena_printf(arena,
                          "the topic %.*s was made anew or has lost its end: partition %" PRIu32
                          " ends at offset %" PRId64 ", and the pipeline is at %" PRId64,
@@ -140,10 +141,10 @@ static void compare(struct report *report, int64_t first, int64_t end,
 
 static status take_partition(struct report *report, const struct json *item)
 {
-    struct streams_partition partition;
+    struct pipelines_partition partition;
     int64_t first = -1, end = -1;
     bool found = false;
-    TRY(streams__partition(report->context, report->pipeline, item, &partition, &found));
+    TRY(pipelines__partition(report->context, report->pipeline, item, &partition, &found));
     if (!json_as_i64(json_get(item, "first"), &first) ||
         !json_as_i64(json_get(item, "end"), &end) || first < 0 || end < first)
         return FAIL(report->context->catalog->diag, INVALID,
@@ -156,25 +157,25 @@ static status take_partition(struct report *report, const struct json *item)
         compare(report, first, end, &partition);
     report->truncated += partition.is_in_question && str_eq(partition.topic, report->topic);
     if (!found || partition.slot == report->slot)
-        TRY(streams__position(report->context, report->pipeline, item, "first-position",
-                              &partition.oldest));
+        TRY(pipelines__position(report->context, report->pipeline, item, "first-position",
+                                &partition.oldest));
     if (report->has_0_3_3 && (!found || partition.slot == report->slot))
-        catch_up__report(&partition, streams__now(report->context));
+        catch_up__report(&partition, pipelines__now(report->context));
     partition.is_dormant = false;
-    return streams__put_partition(report->context, report->pipeline, &partition);
+    return pipelines__put_partition(report->context, report->pipeline, &partition);
 }
 
 static status take_partitions(struct report *report)
 {
     const struct json *list, *item;
-    TRY(streams__list_of(report->context, report->json, "partitions", &list));
+    TRY(pipelines__list_of(report->context, report->json, "partitions", &list));
     if (json_size(list) == 0)
         return OK;
     report->is_first = report->pipeline->partition_count == 0;
     TRY(spread__loads(report->context, report->pipeline, &report->loads));
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
         TRY(take_partition(report, item));
-    if (report->question == STREAMS_TRUNCATED && report->truncated > 1)
+    if (report->question == PIPELINES_TRUNCATED && report->truncated > 1)
         report->text = arena_printf(report->context->catalog->arena,
                                     "%.*s. That holds for %zu partitions of this topic",
                                     STR_ARG(report->text), report->truncated);
@@ -186,17 +187,18 @@ static status take_partitions(struct report *report)
  * partitions become dormant, so that the doubt comes only once.
  */
 static status take_gone_topic(struct report *report, const struct json *item,
-                              struct streams_partition *partitions, size_t count, struct buf *lost)
+                              struct pipelines_partition *partitions, size_t count,
+                              struct buf *lost)
 {
     struct str topic = json_text(item, "topic");
     for (size_t i = 0; i < count; i++) {
-        struct streams_partition *partition = &partitions[i];
+        struct pipelines_partition *partition = &partitions[i];
         if (partition->is_dormant || partition->slot != report->slot ||
             !str_eq(partition->topic, topic))
             continue;
-        streams_names_add(lost, topic);
+        pipelines_names_add(lost, topic);
         partition->is_dormant = true;
-        TRY(streams__put_partition(report->context, report->pipeline, partition));
+        TRY(pipelines__put_partition(report->context, report->pipeline, partition));
     }
     return OK;
 }
@@ -204,19 +206,19 @@ static status take_gone_topic(struct report *report, const struct json *item,
 /* A deleted topic that the definition names is a problem instead, which stays until it is back. */
 static status take_gone_topics(struct report *report)
 {
-    struct streams_context *context = report->context;
-    struct streams_partition *partitions;
+    struct pipelines_context *context = report->context;
+    struct pipelines_partition *partitions;
     const struct json *list, *item;
     bool may_store = false;
     struct buf lost;
     size_t count;
-    TRY(streams__list_of(context, report->json, "gone", &list));
+    TRY(pipelines__list_of(context, report->json, "gone", &list));
     if (json_size(list) > 0 && report->pipeline->definition.topics == NULL)
         TRY(doubts__can_be_stored(context, &may_store));
     if (!may_store)
         return OK;
     buf_init(&lost, context->catalog->arena, SIZE_MAX);
-    TRY(streams_partitions(context, report->pipeline, &partitions, &count));
+    TRY(pipelines_partitions(context, report->pipeline, &partitions, &count));
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
         TRY(take_gone_topic(report, item, partitions, count, &lost));
     TRY(buf_finish(&lost, "the deleted topics", context->catalog->diag));
@@ -234,20 +236,20 @@ static status take_gone_topics(struct report *report)
 static status mark_in_question(struct report *report, struct str topic, const struct json *numbers)
 {
     bool is_named[PIPELINE_PARTITIONS_MAX] = {false};
-    struct streams_partition *partitions;
+    struct pipelines_partition *partitions;
     const struct json *item;
     uint64_t number;
     size_t count;
     for (struct json_iter iter = json_iter(numbers); json_next(&iter, NULL, &item);)
         if (json_as_u64(item, &number) && number < PIPELINE_PARTITIONS_MAX)
             is_named[number] = true;
-    TRY(streams_partitions(report->context, report->pipeline, &partitions, &count));
+    TRY(pipelines_partitions(report->context, report->pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++) {
         number = partitions[i].partition;
         if (str_eq(partitions[i].topic, topic) &&
             (json_size(numbers) == 0 || (number < PIPELINE_PARTITIONS_MAX && is_named[number]))) {
             partitions[i].is_in_question = true;
-            TRY(streams__put_partition(report->context, report->pipeline, &partitions[i]));
+            TRY(pipelines__put_partition(report->context, report->pipeline, &partitions[i]));
         }
     }
     return OK;
@@ -257,9 +259,9 @@ static status mark_in_question(struct report *report, struct str topic, const st
 static status take_details(struct report *report, const struct json *json)
 {
     int64_t *offset = &report->pipeline->question_offset;
-    if (report->question == STREAMS_KEY_CHANGED)
+    if (report->question == PIPELINES_KEY_CHANGED)
         return tables__change_key(report->context, report->pipeline, json);
-    if (report->question == STREAMS_REJECTED &&
+    if (report->question == PIPELINES_REJECTED &&
         (!json_as_i64(json_get(json, "offset"), offset) || *offset < 0 || *offset == INT64_MAX))
         return FAIL(report->context->catalog->diag, INVALID,
                     "the question needs the \"offset\" of its message");
@@ -271,43 +273,43 @@ static status take_question(struct report *report)
     struct diag *diag = report->context->catalog->diag;
     const struct json *json = json_get(report->json, "question"), *numbers;
     struct str kind = STR(""), topic = STR(""), text = STR("");
-    enum streams_question question = STREAMS_TRUNCATED;
+    enum pipelines_question question = PIPELINES_TRUNCATED;
     if (json_is_null(json))
         return OK;
     (void)json_as_str(json_get(json, "kind"), &kind);
     (void)json_as_str(json_get(json, "topic"), &topic);
     (void)json_as_str(json_get(json, "text"), &text);
-    while (question < STREAMS_REJECTED && !str_is(kind, streams__question_name(question)))
+    while (question < PIPELINES_REJECTED && !str_is(kind, pipelines__question_name(question)))
         question++;
-    if (question == STREAMS_TABLE_CHANGED || !str_is(kind, streams__question_name(question)))
+    if (question == PIPELINES_TABLE_CHANGED || !str_is(kind, pipelines__question_name(question)))
         return FAIL(diag, INVALID,
                     "\"kind\" of a question is truncated, topic-changed or cluster-changed, or "
                     "deletes-missed, key-changed or rejected");
-    if (question > STREAMS_TABLE_CHANGED && !report->has_0_3_3)
+    if (question > PIPELINES_TABLE_CHANGED && !report->has_0_3_3)
         return cluster_version_need(report->context->catalog->view, CLUSTER_VERSION_0_3_3,
                                     "this question of a pipeline", diag);
-    if (question == STREAMS_CLUSTER_CHANGED)
+    if (question == PIPELINES_CLUSTER_CHANGED)
         topic = STR("");
     else if (!pipeline_is_topic(topic))
         return FAIL(diag, INVALID, "the question needs the name of its \"topic\"");
-    TRY(streams__list_of(report->context, json, "partitions", &numbers));
+    TRY(pipelines__list_of(report->context, json, "partitions", &numbers));
     ask(report, question, topic, text.size > 0 ? text : kind);
     TRY(take_details(report, json));
-    return streams__names_partitions(question) ? mark_in_question(report, topic, numbers) : OK;
+    return pipelines__names_partitions(question) ? mark_in_question(report, topic, numbers) : OK;
 }
 
 static status take_problem(struct report *report)
 {
-    struct streams_pipeline *pipeline = report->pipeline;
+    struct pipelines_row *pipeline = report->pipeline;
     struct str *known = &pipeline->slots.items[report->slot].problem;
-    uint64_t now_ms = streams__now(report->context);
+    uint64_t now_ms = pipelines__now(report->context);
     struct str problem = STR("");
     bool found;
     TRY(json_opt_str(report->json, "problem", "a report", report->context->catalog->diag, &problem,
                      &found));
     if (!found && json_as_bool(json_get(report->json, "keeps-problem"), &found) && found)
         return OK;
-    problem = str_cut(problem, STREAMS_TEXT_MAX);
+    problem = str_cut(problem, PIPELINES_TEXT_MAX);
     /* The same cause may come with other words each time. */
     if (problem.size > 0 && !str_eq(problem, *known) &&
         (known->size == 0 || now_ms >= pipeline->trouble_ms + TROUBLE_AGAIN_MS))
@@ -319,30 +321,30 @@ static status take_problem(struct report *report)
 static status take_all(struct report *report)
 {
     struct str lost = STR("");
-    TRY(streams__has_0_3_3(report->context, &report->has_0_3_3));
+    TRY(pipelines__has_0_3_3(report->context, &report->has_0_3_3));
     TRY(take_problem(report));
     TRY(rejections__take(report->context, report->pipeline, report->json));
     TRY(take_cluster(report));
-    if (report->question == STREAMS_NO_QUESTION)
+    if (report->question == PIPELINES_NO_QUESTION)
         TRY(take_question(report));
     /* The offsets of another cluster or topic say nothing about ours. */
-    if (report->question == STREAMS_NO_QUESTION || report->question == STREAMS_TRUNCATED)
+    if (report->question == PIPELINES_NO_QUESTION || report->question == PIPELINES_TRUNCATED)
         TRY(take_partitions(report));
-    if (report->question == STREAMS_NO_QUESTION)
+    if (report->question == PIPELINES_NO_QUESTION)
         TRY(take_gone_topics(report));
     if (report->slot == 0)
         TRY(tables__check_some(report->context, report->pipeline, &lost));
     if (lost.size > 0)
-        ask(report, STREAMS_TABLE_CHANGED, STR(""), lost);
-    if (report->question == STREAMS_NO_QUESTION)
-        return streams__put(report->context, report->pipeline);
-    return streams__block(report->context, report->pipeline, report->question, report->topic,
-                          report->text);
+        ask(report, PIPELINES_TABLE_CHANGED, STR(""), lost);
+    if (report->question == PIPELINES_NO_QUESTION)
+        return pipelines__put(report->context, report->pipeline);
+    return pipelines__block(report->context, report->pipeline, report->question, report->topic,
+                            report->text);
 }
 
 /* --- the answer --- */
 
-static void write_known(struct json_writer *w, const struct streams_partition *partitions,
+static void write_known(struct json_writer *w, const struct pipelines_partition *partitions,
                         size_t count)
 {
     jw_put_array(w, "known");
@@ -360,7 +362,7 @@ static void write_known(struct json_writer *w, const struct streams_partition *p
 }
 
 #define OWN(name, kind, member, flags)                                                             \
-    FIELD(struct streams_partition, name, FIELD_##kind, member, flags)
+    FIELD(struct pipelines_partition, name, FIELD_##kind, member, flags)
 static const struct field own_items[] = {OWN("topic", TEXT, topic, 0),
                                          OWN("partition", U32, partition, FIELD_ALWAYS),
                                          OWN("next", I64, next, FIELD_ALWAYS),
@@ -373,17 +375,17 @@ static const struct fields own_fields = {own_items, COUNTOF(own_items), "a task'
 
 static status write_tables(const struct report *report, struct json_writer *w)
 {
-    struct streams_change *tables;
+    struct pipelines_change *tables;
     size_t count;
     TRY(tables__list(report->context, report->pipeline, &tables, &count));
     jw_put_array(w, "tables");
     for (size_t i = 0; i < count; i++) {
-        const struct streams_change told = {.table = tables[i].table,
-                                            .source = tables[i].source,
-                                            .key = tables[i].key,
-                                            .event_shape = tables[i].event_shape,
-                                            .warned = tables[i].warned,
-                                            .key_test = tables[i].key_test};
+        const struct pipelines_change told = {.table = tables[i].table,
+                                              .source = tables[i].source,
+                                              .key = tables[i].key,
+                                              .event_shape = tables[i].event_shape,
+                                              .warned = tables[i].warned,
+                                              .key_test = tables[i].key_test};
         fields_write(w, &tables__change_fields, &told);
     }
     jw_end(w);
@@ -393,7 +395,7 @@ static status write_tables(const struct report *report, struct json_writer *w)
 /* With Kafka that time tells whether deletes were missed. With Pulsar it tells whether a ledger
  * that is gone was empty. */
 static bool needs_caught_up(const struct pipeline_definition *definition,
-                            const struct streams_partition *partition)
+                            const struct pipelines_partition *partition)
 {
     if (definition->is_pulsar)
         return partition->next >= partition->end;
@@ -403,11 +405,11 @@ static bool needs_caught_up(const struct pipeline_definition *definition,
 /* After a report that has blocked the pipeline the slot has no partitions. */
 static status answer(const struct report *report, struct json_writer *w)
 {
-    const struct streams_pipeline *pipeline = report->pipeline;
+    const struct pipelines_row *pipeline = report->pipeline;
     bool runs = pipeline->slots.count > 0, is_first = false;
-    struct streams_partition *partitions;
+    struct pipelines_partition *partitions;
     size_t all, count = 0;
-    TRY(streams_partitions(report->context, pipeline, &partitions, &all));
+    TRY(pipelines_partitions(report->context, pipeline, &partitions, &all));
     for (size_t i = 0; i < all; i++) {
         if (!needs_caught_up(&pipeline->definition, &partitions[i]))
             partitions[i].caught_up_ms = 0;
@@ -428,8 +430,8 @@ static status answer(const struct report *report, struct json_writer *w)
     return is_first ? write_tables(report, w) : OK;
 }
 
-status streams_report(struct streams_context *context, struct str name, const struct json *json,
-                      struct json_writer *w, struct streams_pipeline *out)
+status pipelines_report(struct pipelines_context *context, struct str name, const struct json *json,
+                        struct json_writer *w, struct pipelines_row *out)
 {
     struct report report = {.context = context, .pipeline = out, .json = json};
     struct diag *diag = context->catalog->diag;
@@ -437,13 +439,13 @@ status streams_report(struct streams_context *context, struct str name, const st
     if (!json_as_u64(json_get(json, "task"), &task) ||
         !json_as_u64(json_get(json, "fence"), &fence))
         return FAIL(diag, INVALID, "a report needs the numbers \"task\" and \"fence\"");
-    status found = streams_get(context, name, out);
+    status found = pipelines_get(context, name, out);
     if (found.code == STATUS_NOT_FOUND) {
         diag_reset(diag);
         return FAIL(diag, FENCED, "the pipeline does not exist any more. Stop working on it");
     }
     TRY(found);
-    TRY(streams__slot(context, out, task, fence, &report.slot));
+    TRY(pipelines__slot(context, out, task, fence, &report.slot));
     TRY(take_all(&report));
     return answer(&report, w);
 }

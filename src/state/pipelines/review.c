@@ -3,7 +3,7 @@
  * review.c - compares a pipeline's new definition with the former one, and notes a doubt for each
  * change after which the rows of its tables may differ from their source.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 /* NULL: the key is the same. */
 static const char *why_key(const struct pipeline_definition *before,
@@ -17,26 +17,26 @@ static const char *why_key(const struct pipeline_definition *before,
 }
 
 /* A dormant topic was named when it became so, unless it still owns a table. */
-static status find_left_topics(struct streams_context *context,
-                               const struct streams_pipeline *pipeline, struct buf *out)
+static status find_left_topics(struct pipelines_context *context,
+                               const struct pipelines_row *pipeline, struct buf *out)
 {
     const struct pipeline_definition *now = &pipeline->definition;
-    struct streams_partition *partitions;
-    struct streams_change *tables;
+    struct pipelines_partition *partitions;
+    struct pipelines_change *tables;
     size_t count;
-    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    TRY(pipelines_partitions(context, pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++)
         if (!partitions[i].is_dormant && partitions[i].next != 0 &&
             !pipeline_names_topic(now, partitions[i].topic))
-            streams_names_add(out, partitions[i].topic);
+            pipelines_names_add(out, partitions[i].topic);
     TRY(tables__list(context, pipeline, &tables, &count));
     for (size_t i = 0; i < count && pipeline_has_table_for_each_topic(now); i++)
         if (!pipeline_names_topic(now, tables[i].source))
-            streams_names_add(out, tables[i].source);
+            pipelines_names_add(out, tables[i].source);
     return buf_finish(out, "the topics of a pipeline", context->catalog->diag);
 }
 
-static status review_topics(struct streams_context *context, struct streams_pipeline *pipeline,
+static status review_topics(struct pipelines_context *context, struct pipelines_row *pipeline,
                             const struct pipeline_definition *before)
 {
     const struct pipeline_definition *now = &pipeline->definition;
@@ -59,11 +59,11 @@ static status review_topics(struct streams_context *context, struct streams_pipe
 }
 
 /* A change removes its row's rejected messages only from the rejected table that is in use. */
-static status review_rejections(struct streams_context *context, struct streams_pipeline *pipeline,
+static status review_rejections(struct pipelines_context *context, struct pipelines_row *pipeline,
                                 const struct pipeline_definition *before)
 {
     const struct pipeline_definition *now = &pipeline->definition;
-    struct streams_change rejected = {.table = now->rejected_table};
+    struct pipelines_change rejected = {.table = now->rejected_table};
     if (json_equal(before->namespace, now->namespace) &&
         str_eq(before->rejected_table, now->rejected_table))
         return OK;
@@ -82,7 +82,7 @@ static status review_rejections(struct streams_context *context, struct streams_
 }
 
 /* A new pattern makes every partition dormant, and no task misses a dormant partition's topic. */
-static status review_pattern(struct streams_context *context, struct streams_pipeline *pipeline,
+static status review_pattern(struct pipelines_context *context, struct pipelines_row *pipeline,
                              const struct pipeline_definition *before)
 {
     const struct pipeline_definition *now = &pipeline->definition;
@@ -95,7 +95,7 @@ static status review_pattern(struct streams_context *context, struct streams_pip
                        STR(""));
 }
 
-status review__definition(struct streams_context *context, struct streams_pipeline *pipeline,
+status review__definition(struct pipelines_context *context, struct pipelines_row *pipeline,
                           const struct pipeline_definition *before, bool has_other_tables)
 {
     const struct pipeline_definition *now = &pipeline->definition;

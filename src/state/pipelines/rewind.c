@@ -8,21 +8,21 @@
  * only its offsets are left to undo.
  */
 #include "state/jobs/jobs_bugs.h"
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 #include <inttypes.h>
 
-enum { TABLES_MAX = 1024, STEPS_MAX = 4 * STREAMS_HISTORY_MAX };
+enum { TABLES_MAX = 1024, STEPS_MAX = 4 * PIPELINES_HISTORY_MAX };
 
 struct table_walk {
-    struct streams_change now;
+    struct pipelines_change now;
     int64_t at;     /* the snapshot that the walk has come to */
     int64_t target; /* becomes the current snapshot */
 };
 
 struct rewind {
-    struct streams_context *context;
-    struct streams_pipeline pipeline;
+    struct pipelines_context *context;
+    struct pipelines_row pipeline;
     struct diag *diag;
     bool has_snapshot, has_time, force;
     int64_t snapshot;
@@ -87,7 +87,7 @@ static status get_snapshot(struct rewind *rewind, const struct table_walk *walk,
 
 /* Walks over the snapshots of other writers that are newer than the change. */
 static status walk_to(struct rewind *rewind, struct table_walk *walk,
-                      const struct streams_change *change)
+                      const struct pipelines_change *change)
 {
     while (!rewind->force && walk->at != change->snapshot && walk->at != CATALOG_NO_SNAPSHOT) {
         struct catalog_snapshot snapshot;
@@ -106,7 +106,7 @@ static status walk_to(struct rewind *rewind, struct table_walk *walk,
     return OK;
 }
 
-static status undo_change(struct rewind *rewind, const struct streams_change *change)
+static status undo_change(struct rewind *rewind, const struct pipelines_change *change)
 {
     struct table_walk *walk;
     TRY(walk_of(rewind, change->table, &walk));
@@ -214,15 +214,15 @@ static status roll_back(struct rewind *rewind)
 /* --- commits --- */
 
 static status read_change(struct rewind *rewind, const struct json *json,
-                          struct streams_change *out)
+                          struct pipelines_change *out)
 {
-    *out = (struct streams_change){.id = 0};
+    *out = (struct pipelines_change){.id = 0};
     return fields_read(json, &tables__change_fields, false, rewind->context->catalog->arena,
                        rewind->diag, out);
 }
 
 /* The pipeline's own subscription lets Pulsar delete what is committed. */
-static status check_kept(const struct rewind *rewind, const struct streams_partition *partition)
+static status check_kept(const struct rewind *rewind, const struct pipelines_partition *partition)
 {
     struct pipeline_position wanted, oldest;
     if (rewind->force || !pipeline_position_read(partition->position, &wanted) ||
@@ -236,23 +236,24 @@ static status check_kept(const struct rewind *rewind, const struct streams_parti
 
 static status undo_offset(struct rewind *rewind, const struct json *item)
 {
-    struct streams_partition partition;
+    struct pipelines_partition partition;
     bool found = false;
-    TRY(streams__partition(rewind->context, &rewind->pipeline, item, &partition, &found));
+    TRY(pipelines__partition(rewind->context, &rewind->pipeline, item, &partition, &found));
     partition.mark = STR("");
     partition.timestamp_ms = 0;
     catch_up__set(&partition, 0);
     TRY(fields_read(item, &history__offset_fields, false, rewind->context->catalog->arena,
                     rewind->diag, &partition));
     TRY(check_kept(rewind, &partition));
-    return JOBS_BUG == 212 ? OK
-                           : streams__put_partition(rewind->context, &rewind->pipeline, &partition);
+    return JOBS_BUG == 212
+               ? OK
+               : pipelines__put_partition(rewind->context, &rewind->pipeline, &partition);
 }
 
-static status undo(struct rewind *rewind, const struct streams_past *past)
+static status undo(struct rewind *rewind, const struct pipelines_past *past)
 {
-    struct streams_counts *counts = &rewind->pipeline.counts;
-    struct streams_change change;
+    struct pipelines_counts *counts = &rewind->pipeline.counts;
+    struct pipelines_change change;
     const struct json *item;
     for (struct json_iter iter = json_iter(past->changes); json_next(&iter, NULL, &item);) {
         TRY(read_change(rewind, item, &change));
@@ -270,10 +271,10 @@ static status undo(struct rewind *rewind, const struct streams_past *past)
 
 /* Whether the commit has made the wanted snapshot (it stays), or was made on it (it is the last one
  * to be undone). */
-static status meets_snapshot(struct rewind *rewind, const struct streams_past *past,
+static status meets_snapshot(struct rewind *rewind, const struct pipelines_past *past,
                              bool *out_stays, bool *out_is_last)
 {
-    struct streams_change change;
+    struct pipelines_change change;
     const struct json *item;
     for (struct json_iter iter = json_iter(past->changes); json_next(&iter, NULL, &item);) {
         TRY(read_change(rewind, item, &change));
@@ -289,9 +290,9 @@ static status meets_snapshot(struct rewind *rewind, const struct streams_past *p
 
 static status undo_all(struct rewind *rewind)
 {
-    const struct streams_pipeline *pipeline = &rewind->pipeline;
+    const struct pipelines_row *pipeline = &rewind->pipeline;
     while (pipeline->history_next > pipeline->history_first) {
-        struct streams_past past;
+        struct pipelines_past past;
         bool is_last = false;
         TRY(history__last(rewind->context, pipeline, &past));
         bool stays = rewind->has_time && past.time_ms <= rewind->time_ms;
@@ -316,19 +317,20 @@ static status undo_all(struct rewind *rewind)
     return OK;
 }
 
-status streams_rewind(struct streams_context *context, struct str name, const struct json *request)
+status pipelines_rewind(struct pipelines_context *context, struct str name,
+                        const struct json *request)
 {
     struct rewind rewind = {.context = context, .diag = context->catalog->diag};
-    struct streams_pipeline *pipeline = &rewind.pipeline;
-    TRY(streams_get(context, name, pipeline));
+    struct pipelines_row *pipeline = &rewind.pipeline;
+    TRY(pipelines_get(context, name, pipeline));
     TRY(read_request(&rewind, request));
     TRY(ALLOCATE(context->catalog->arena, rewind.tables, TABLES_MAX + 1, rewind.diag));
     TRY(undo_all(&rewind));
     TRY(roll_back(&rewind));
     rejections__undo(pipeline);
-    if (pipeline->question == STREAMS_TABLE_CHANGED) { /* it comes again if rows are still lost */
-        pipeline->question = STREAMS_NO_QUESTION;
+    if (pipeline->question == PIPELINES_TABLE_CHANGED) { /* it comes again if rows are still lost */
+        pipeline->question = PIPELINES_NO_QUESTION;
         pipeline->question_text = STR("");
     }
-    return streams__restart(context, pipeline);
+    return pipelines__restart(context, pipeline);
 }

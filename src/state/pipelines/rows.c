@@ -6,7 +6,7 @@
  * writes.
  */
 #include "state/kv/cluster_version.h"
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 enum { ROW_BYTES_MAX = 16 << 20 };
 
@@ -14,17 +14,17 @@ static const char *const questions[] = {
     "none",          "truncated",      "topic-changed", "cluster-changed",
     "table-changed", "deletes-missed", "key-changed",   "rejected"};
 
-const char *streams__question_name(uint64_t question)
+const char *pipelines__question_name(uint64_t question)
 {
     return questions[question];
 }
 
-bool streams__names_partitions(uint64_t question)
+bool pipelines__names_partitions(uint64_t question)
 {
-    return question == STREAMS_TRUNCATED || question >= STREAMS_DELETES_MISSED;
+    return question == PIPELINES_TRUNCATED || question >= PIPELINES_DELETES_MISSED;
 }
 
-status streams__has_0_3_3(struct streams_context *context, bool *out)
+status pipelines__has_0_3_3(struct pipelines_context *context, bool *out)
 {
     return cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_3_3,
                                    context->catalog->diag, out);
@@ -33,19 +33,19 @@ status streams__has_0_3_3(struct streams_context *context, bool *out)
 /* --- the fields --- */
 
 static const struct field slot_items[] = {
-    FIELD(struct streams_slot, "task", FIELD_U64, task, FIELD_NEEDED),
-    FIELD(struct streams_slot, "problem", FIELD_TEXT, problem, 0)};
+    FIELD(struct pipelines_slot, "task", FIELD_U64, task, FIELD_NEEDED),
+    FIELD(struct pipelines_slot, "problem", FIELD_TEXT, problem, 0)};
 static const struct fields slot_fields = {slot_items, COUNTOF(slot_items), "a pipeline's task",
                                           .row_status = STATUS_CORRUPT};
 
 static bool has_no_slots(const void *at)
 {
-    return ((const struct streams_slots *)at)->count == 0;
+    return ((const struct pipelines_slots *)at)->count == 0;
 }
 
 static void write_slots(struct json_writer *w, const void *at)
 {
-    const struct streams_slots *slots = at;
+    const struct pipelines_slots *slots = at;
     jw_array(w);
     for (size_t i = 0; i < slots->count; i++)
         fields_write(w, &slot_fields, &slots->items[i]);
@@ -54,7 +54,7 @@ static void write_slots(struct json_writer *w, const void *at)
 
 static status read_slots(const struct fields_reader *reader, const struct json *value, void *at)
 {
-    struct streams_slots *slots = at;
+    struct pipelines_slots *slots = at;
     const struct json *item;
     if (!json_is(value, JSON_ARRAY) || json_size(value) > PIPELINE_TASKS_MAX)
         return fields_refuse(reader, "an array of tasks");
@@ -66,7 +66,7 @@ static status read_slots(const struct fields_reader *reader, const struct json *
 
 static const struct field_form slots_form = {has_no_slots, write_slots, read_slots};
 
-#define PIPELINE(name, kind, member) FIELD(struct streams_pipeline, name, FIELD_##kind, member, 0)
+#define PIPELINE(name, kind, member) FIELD(struct pipelines_row, name, FIELD_##kind, member, 0)
 static const struct field definition_items[] = {
     PIPELINE("name", TEXT, name),        PIPELINE("id", U64, id),
     PIPELINE("definition", VALUE, json), PIPELINE("secrets", TEXT, secrets),
@@ -76,9 +76,9 @@ static const struct fields definition_fields = {definition_items, COUNTOF(defini
                                                 .row_status = STATUS_CORRUPT};
 
 static const struct field progress_items[] = {
-    FIELD_FORM(struct streams_pipeline, "slots", slots, 0, &slots_form),
+    FIELD_FORM(struct pipelines_row, "slots", slots, 0, &slots_form),
     PIPELINE("paused", BOOL, is_paused),
-    FIELD_CHOICE_OF(struct streams_pipeline, "question", question, 0, questions),
+    FIELD_CHOICE_OF(struct pipelines_row, "question", question, 0, questions),
     PIPELINE("question-topic", TEXT, question_topic),
     PIPELINE("question-text", TEXT, question_text),
     PIPELINE("trouble-ms", U64, trouble_ms),
@@ -99,7 +99,7 @@ static const struct field progress_items[] = {
     PIPELINE("history-bytes", U64, history_bytes),
     PIPELINE("forgotten-ms", U64, forgotten_ms),
     PIPELINE("question-offset", I64, question_offset),
-    FIELD_FORM(struct streams_pipeline, "reasons", reasons, 0, &rejections__reasons_form),
+    FIELD_FORM(struct pipelines_row, "reasons", reasons, 0, &rejections__reasons_form),
     PIPELINE("rejection-ms", U64, rejection_ms),
     PIPELINE("missing-changes", U64, missing_changes),
     PIPELINE("unfilled-tables", U64, unfilled_tables),
@@ -108,7 +108,8 @@ static const struct field progress_items[] = {
 static const struct fields progress_fields = {
     progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
 
-#define PARTITION(name, kind, member) FIELD(struct streams_partition, name, FIELD_##kind, member, 0)
+#define PARTITION(name, kind, member)                                                              \
+    FIELD(struct pipelines_partition, name, FIELD_##kind, member, 0)
 static const struct field partition_items[] = {PARTITION("topic", TEXT, topic),
                                                PARTITION("partition", U32, partition),
                                                PARTITION("slot", U32, slot),
@@ -134,15 +135,15 @@ static const struct fields partition_fields = {partition_items, COUNTOF(partitio
 
 /* --- any row --- */
 
-struct key streams__key(const struct streams_context *context,
-                        const struct streams_pipeline *pipeline, enum key_kind kind)
+struct key pipelines__key(const struct pipelines_context *context,
+                          const struct pipelines_row *pipeline, enum key_kind kind)
 {
     struct key key = key_in(context->warehouse.id, kind);
     key_u64(&key, pipeline->id);
     return key;
 }
 
-static status parse(struct streams_context *context, struct str row, const struct fields *fields,
+static status parse(struct pipelines_context *context, struct str row, const struct fields *fields,
                     void *out)
 {
     const struct catalog_context *catalog = context->catalog;
@@ -155,16 +156,16 @@ static status parse(struct streams_context *context, struct str row, const struc
     return fields_read(json, fields, false, catalog->arena, catalog->diag, out);
 }
 
-status streams__read(struct streams_context *context, const struct key *key,
-                     const struct fields *fields, void *out, bool *out_found)
+status pipelines__read(struct pipelines_context *context, const struct key *key,
+                       const struct fields *fields, void *out, bool *out_found)
 {
     struct str row;
     TRY(kv_get(context->catalog->view, key_str(key), context->catalog->diag, &row, out_found));
     return *out_found ? parse(context, row, fields, out) : OK;
 }
 
-status streams__write(struct streams_context *context, const struct key *key,
-                      const struct fields *fields, const void *from)
+status pipelines__write(struct pipelines_context *context, const struct key *key,
+                        const struct fields *fields, const void *from)
 {
     const struct catalog_context *catalog = context->catalog;
     struct json_writer w;
@@ -181,7 +182,7 @@ status streams__write(struct streams_context *context, const struct key *key,
     return kv_put(catalog->batch, key_str(key), buf_view(&row), catalog->diag);
 }
 
-static status read_rows(struct streams_context *context, struct kv_cursor *cursor,
+static status read_rows(struct pipelines_context *context, struct kv_cursor *cursor,
                         const struct fields *fields, char *items, size_t size, size_t max,
                         size_t *out_count)
 {
@@ -196,9 +197,9 @@ static status read_rows(struct streams_context *context, struct kv_cursor *curso
     return OK;
 }
 
-status streams__read_all(struct streams_context *context, const struct key *prefix,
-                         const struct fields *fields, size_t size, size_t max, void **out,
-                         size_t *out_count)
+status pipelines__read_all(struct pipelines_context *context, const struct key *prefix,
+                           const struct fields *fields, size_t size, size_t max, void **out,
+                           size_t *out_count)
 {
     const struct catalog_context *catalog = context->catalog;
     struct kv_cursor *cursor = NULL;
@@ -211,7 +212,7 @@ status streams__read_all(struct streams_context *context, const struct key *pref
     return result;
 }
 
-status streams__delete_all(struct streams_context *context, const struct key *prefix)
+status pipelines__delete_all(struct pipelines_context *context, const struct key *prefix)
 {
     const struct catalog_context *catalog = context->catalog;
     struct kv_cursor *cursor = NULL;
@@ -229,30 +230,30 @@ status streams__delete_all(struct streams_context *context, const struct key *pr
 
 /* --- pipelines --- */
 
-static struct key name_key(const struct streams_context *context, struct str name)
+static struct key name_key(const struct pipelines_context *context, struct str name)
 {
     struct key key = key_in(context->warehouse.id, KEY_PIPELINE);
     key_name(&key, name);
     return key;
 }
 
-status streams_get(struct streams_context *context, struct str name, struct streams_pipeline *out)
+status pipelines_get(struct pipelines_context *context, struct str name, struct pipelines_row *out)
 {
     const struct catalog_context *catalog = context->catalog;
     struct key key = name_key(context, name);
     bool found = false;
-    *out = (struct streams_pipeline){.id = 0};
-    TRY(streams__read(context, &key, &definition_fields, out, &found));
+    *out = (struct pipelines_row){.id = 0};
+    TRY(pipelines__read(context, &key, &definition_fields, out, &found));
     if (!found)
         return FAIL(catalog->diag, NOT_FOUND, "Pipeline does not exist: %.*s",
                     STR_ARG(str_cut(name, PIPELINE_NAME_MAX)));
     TRY(pipeline_definition_read(out->json, catalog->arena, catalog->diag, &out->definition));
-    key = streams__key(context, out, KEY_PIPELINE_PROGRESS);
-    TRY(streams__read(context, &key, &progress_fields, out, &found));
+    key = pipelines__key(context, out, KEY_PIPELINE_PROGRESS);
+    TRY(pipelines__read(context, &key, &progress_fields, out, &found));
     return found ? OK : FAIL(catalog->diag, CORRUPT, "the progress of a pipeline is missing");
 }
 
-status streams_list(struct streams_context *context, struct str **out, size_t *out_count)
+status pipelines_list(struct pipelines_context *context, struct str **out, size_t *out_count)
 {
     const struct catalog_context *catalog = context->catalog;
     struct key prefix = key_in(context->warehouse.id, KEY_PIPELINE);
@@ -278,28 +279,28 @@ status streams_list(struct streams_context *context, struct str **out, size_t *o
     return buf_finish(&names, "the names of pipelines", catalog->diag);
 }
 
-status streams__put_definition(struct streams_context *context,
-                               const struct streams_pipeline *pipeline)
+status pipelines__put_definition(struct pipelines_context *context,
+                                 const struct pipelines_row *pipeline)
 {
     struct key key = name_key(context, pipeline->name);
-    return streams__write(context, &key, &definition_fields, pipeline);
+    return pipelines__write(context, &key, &definition_fields, pipeline);
 }
 
-status streams__put(struct streams_context *context, const struct streams_pipeline *pipeline)
+status pipelines__put(struct pipelines_context *context, const struct pipelines_row *pipeline)
 {
-    struct key key = streams__key(context, pipeline, KEY_PIPELINE_PROGRESS);
-    bool runs = !pipeline->is_paused && pipeline->question == STREAMS_NO_QUESTION;
+    struct key key = pipelines__key(context, pipeline, KEY_PIPELINE_PROGRESS);
+    bool runs = !pipeline->is_paused && pipeline->question == PIPELINES_NO_QUESTION;
     ASSERT(runs == (pipeline->slots.count > 0)); /* P3 */
-    return streams__write(context, &key, &progress_fields, pipeline);
+    return pipelines__write(context, &key, &progress_fields, pipeline);
 }
 
-status streams__delete(struct streams_context *context, const struct streams_pipeline *pipeline)
+status pipelines__delete(struct pipelines_context *context, const struct pipelines_row *pipeline)
 {
     static const enum key_kind kinds[] = {KEY_PIPELINE_PROGRESS, KEY_PIPELINE_OFFSET,
                                           KEY_PIPELINE_TABLE, KEY_PIPELINE_HISTORY};
     for (size_t i = 0; i < COUNTOF(kinds); i++) {
-        struct key prefix = streams__key(context, pipeline, kinds[i]);
-        TRY(streams__delete_all(context, &prefix));
+        struct key prefix = pipelines__key(context, pipeline, kinds[i]);
+        TRY(pipelines__delete_all(context, &prefix));
     }
     struct key key = name_key(context, pipeline->name);
     return kv_delete(context->catalog->batch, key_str(&key), context->catalog->diag);
@@ -307,53 +308,54 @@ status streams__delete(struct streams_context *context, const struct streams_pip
 
 /* --- partitions --- */
 
-static struct key partition_key(const struct streams_context *context,
-                                const struct streams_pipeline *pipeline,
-                                const struct streams_partition *partition)
+static struct key partition_key(const struct pipelines_context *context,
+                                const struct pipelines_row *pipeline,
+                                const struct pipelines_partition *partition)
 {
-    struct key key = streams__key(context, pipeline, KEY_PIPELINE_OFFSET);
+    struct key key = pipelines__key(context, pipeline, KEY_PIPELINE_OFFSET);
     key_text(&key, partition->topic);
     key_u32(&key, partition->partition);
     return key;
 }
 
-status streams__partition(struct streams_context *context, const struct streams_pipeline *pipeline,
-                          const struct json *named, struct streams_partition *out, bool *out_found)
+status pipelines__partition(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            const struct json *named, struct pipelines_partition *out,
+                            bool *out_found)
 {
     int32_t number = -1;
-    *out = (struct streams_partition){.slot = 0};
+    *out = (struct pipelines_partition){.slot = 0};
     if (!json_as_str(json_get(named, "topic"), &out->topic) || !pipeline_is_topic(out->topic) ||
         !json_as_i32(json_get(named, "partition"), &number) || number < 0)
         return FAIL(context->catalog->diag, INVALID,
                     "a partition needs the name of its \"topic\" and its number \"partition\"");
     out->partition = (uint32_t)number;
     struct key key = partition_key(context, pipeline, out);
-    return streams__read(context, &key, &partition_fields, out, out_found);
+    return pipelines__read(context, &key, &partition_fields, out, out_found);
 }
 
-status streams__put_partition(struct streams_context *context,
-                              const struct streams_pipeline *pipeline,
-                              const struct streams_partition *partition)
+status pipelines__put_partition(struct pipelines_context *context,
+                                const struct pipelines_row *pipeline,
+                                const struct pipelines_partition *partition)
 {
     struct key key = partition_key(context, pipeline, partition);
-    ASSERT(partition->next >= STREAMS_EARLIEST && partition->mark.size <= STREAMS_MARK_MAX);
-    return streams__write(context, &key, &partition_fields, partition);
+    ASSERT(partition->next >= PIPELINES_EARLIEST && partition->mark.size <= PIPELINES_MARK_MAX);
+    return pipelines__write(context, &key, &partition_fields, partition);
 }
 
-status streams_partitions(struct streams_context *context, const struct streams_pipeline *pipeline,
-                          struct streams_partition **out, size_t *out_count)
+status pipelines_partitions(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            struct pipelines_partition **out, size_t *out_count)
 {
-    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_OFFSET);
+    struct key prefix = pipelines__key(context, pipeline, KEY_PIPELINE_OFFSET);
     void *items = NULL;
-    TRY(streams__read_all(context, &prefix, &partition_fields, sizeof(**out),
-                          (size_t)u64_min(pipeline->partition_count, PIPELINE_PARTITIONS_MAX),
-                          &items, out_count));
+    TRY(pipelines__read_all(context, &prefix, &partition_fields, sizeof(**out),
+                            (size_t)u64_min(pipeline->partition_count, PIPELINE_PARTITIONS_MAX),
+                            &items, out_count));
     *out = items;
     return OK;
 }
 
-status streams__position(struct streams_context *context, const struct streams_pipeline *pipeline,
-                         const struct json *object, const char *key, struct str *out)
+status pipelines__position(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                           const struct json *object, const char *key, struct str *out)
 {
     struct pipeline_position position;
     *out = STR("");
@@ -364,8 +366,8 @@ status streams__position(struct streams_context *context, const struct streams_p
                 "a partition of Pulsar needs \"%s\", as LEDGER:ENTRY or LEDGER:ENTRY:INDEX", key);
 }
 
-status streams__list_of(struct streams_context *context, const struct json *object, const char *key,
-                        const struct json **out)
+status pipelines__list_of(struct pipelines_context *context, const struct json *object,
+                          const char *key, const struct json **out)
 {
     *out = json_get(object, key);
     if (json_is_null(*out))

@@ -2,13 +2,13 @@
 /*
  * show.c - a pipeline for people: how far it is, and why it is stalled.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 enum { NO_WORKER_LOG_MS = 10000, NO_COMMIT_MS = 60000 };
 
 static const char *const states[] = {"running", "paused", "blocked"};
 
-static uint64_t lag_of(const struct streams_partition *partition)
+static uint64_t lag_of(const struct pipelines_partition *partition)
 {
     bool waits = partition->next >= 0 && partition->end > partition->next && !partition->is_dormant;
     return waits ? (uint64_t)(partition->end - partition->next) : 0;
@@ -17,7 +17,8 @@ static uint64_t lag_of(const struct streams_partition *partition)
 /* --- why it is stalled --- */
 
 /* Since when messages wait for the slot; 0: none does. */
-static uint64_t waiting_since(const struct streams_partition *partitions, size_t count, size_t slot)
+static uint64_t waiting_since(const struct pipelines_partition *partitions, size_t count,
+                              size_t slot)
 {
     uint64_t since_ms = 0;
     for (size_t i = 0; i < count; i++)
@@ -27,9 +28,9 @@ static uint64_t waiting_since(const struct streams_partition *partitions, size_t
     return since_ms;
 }
 
-static status problem_of(struct streams_context *context, const struct streams_pipeline *pipeline,
-                         const struct streams_slot *slot, uint64_t waits_ms, uint64_t now_ms,
-                         struct streams_health *health)
+static status problem_of(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                         const struct pipelines_slot *slot, uint64_t waits_ms, uint64_t now_ms,
+                         struct pipelines_health *health)
 {
     struct jobs_context *jobs = context->jobs;
     struct str *out = &health->problem;
@@ -62,21 +63,23 @@ static status problem_of(struct streams_context *context, const struct streams_p
     return OK;
 }
 
-static status find_health(struct streams_context *context, const struct streams_pipeline *pipeline,
-                          const struct streams_partition *partitions, size_t count, uint64_t now_ms,
-                          struct streams_health *out)
+static status find_health(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                          const struct pipelines_partition *partitions, size_t count,
+                          uint64_t now_ms, struct pipelines_health *out)
 {
-    *out = (struct streams_health){.state = pipeline->is_paused ? STREAMS_PAUSED : STREAMS_RUNNING};
-    if (pipeline->question != STREAMS_NO_QUESTION)
-        out->state = STREAMS_BLOCKED;
+    *out = (struct pipelines_health){.state = pipeline->is_paused ? PIPELINES_PAUSED
+                                                                  : PIPELINES_RUNNING};
+    if (pipeline->question != PIPELINES_NO_QUESTION)
+        out->state = PIPELINES_BLOCKED;
     for (size_t i = 0; i < pipeline->slots.count && out->problem.size == 0; i++)
         TRY(problem_of(context, pipeline, &pipeline->slots.items[i],
                        waiting_since(partitions, count, i), now_ms, out));
-    out->knows_lag = out->state == STREAMS_RUNNING && out->problem.size == 0 && count > 0;
+    out->knows_lag = out->state == PIPELINES_RUNNING && out->problem.size == 0 && count > 0;
     for (size_t i = 0; i < count; i++) {
         out->knows_lag &= partitions[i].next >= 0 || partitions[i].is_dormant;
         out->lag += lag_of(&partitions[i]);
-        if (out->state == STREAMS_RUNNING && spread__is_flowing(pipeline, &partitions[i], now_ms)) {
+        if (out->state == PIPELINES_RUNNING &&
+            spread__is_flowing(pipeline, &partitions[i], now_ms)) {
             out->bytes_per_s += partitions[i].bytes_per_s;
             out->messages_per_s += partitions[i].messages_per_s;
         }
@@ -84,37 +87,37 @@ static status find_health(struct streams_context *context, const struct streams_
     return OK;
 }
 
-status streams_health(struct streams_context *context, const struct streams_pipeline *pipeline,
-                      uint64_t now_ms, struct streams_health *out)
+status pipelines_health(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                        uint64_t now_ms, struct pipelines_health *out)
 {
-    struct streams_partition *partitions;
+    struct pipelines_partition *partitions;
     size_t count;
-    TRY(streams_partitions(context, pipeline, &partitions, &count));
+    TRY(pipelines_partitions(context, pipeline, &partitions, &count));
     return find_health(context, pipeline, partitions, count, now_ms, out);
 }
 
 /* --- JSON --- */
 
-static void write_question(struct json_writer *w, const struct streams_pipeline *pipeline,
-                           const struct streams_partition *partitions, size_t count)
+static void write_question(struct json_writer *w, const struct pipelines_row *pipeline,
+                           const struct pipelines_partition *partitions, size_t count)
 {
     jw_put_object(w, "question");
-    jw_put_nonempty(w, "kind", str_from(streams__question_name(pipeline->question)));
+    jw_put_nonempty(w, "kind", str_from(pipelines__question_name(pipeline->question)));
     jw_put_nonempty(w, "topic", pipeline->question_topic);
     jw_put_array(w, "partitions");
     for (size_t i = 0; i < count; i++)
         if (str_eq(partitions[i].topic, pipeline->question_topic) &&
-            (partitions[i].is_in_question || !streams__names_partitions(pipeline->question)))
+            (partitions[i].is_in_question || !pipelines__names_partitions(pipeline->question)))
             jw_u64(w, partitions[i].partition);
     jw_end(w);
-    if (pipeline->question == STREAMS_REJECTED)
+    if (pipeline->question == PIPELINES_REJECTED)
         jw_put_u64(w, "offset", (uint64_t)pipeline->question_offset);
     jw_put_nonempty(w, "text", pipeline->question_text);
     jw_end(w);
 }
 
-static void write_partition(struct json_writer *w, const struct streams_pipeline *pipeline,
-                            const struct streams_partition *partition, uint64_t now_ms)
+static void write_partition(struct json_writer *w, const struct pipelines_row *pipeline,
+                            const struct pipelines_partition *partition, uint64_t now_ms)
 {
     bool flows = pipeline->slots.count > 0 && spread__is_flowing(pipeline, partition, now_ms);
     uint64_t time_ms = (uint64_t)i64_max(partition->timestamp_ms, 0);
@@ -138,7 +141,7 @@ static void write_partition(struct json_writer *w, const struct streams_pipeline
     jw_end(w);
 }
 
-static status write_tasks(struct streams_context *context, const struct streams_pipeline *pipeline,
+static status write_tasks(struct pipelines_context *context, const struct pipelines_row *pipeline,
                           struct json_writer *w)
 {
     jw_put_array(w, "tasks");
@@ -158,8 +161,8 @@ static status write_tasks(struct streams_context *context, const struct streams_
     return OK;
 }
 
-static void write_figures(struct json_writer *w, const struct streams_pipeline *pipeline,
-                          const struct streams_health *health)
+static void write_figures(struct json_writer *w, const struct pipelines_row *pipeline,
+                          const struct pipelines_health *health)
 {
     jw_put_u64(w, "commits", pipeline->counts.commits);
     jw_put_u64(w, "rows", pipeline->counts.rows);
@@ -181,12 +184,12 @@ static void write_figures(struct json_writer *w, const struct streams_pipeline *
     jw_put_bool(w, "replay-wanted", pipeline->replay > pipeline->replayed);
 }
 
-static status write_unfilled(struct streams_context *context,
-                             const struct streams_pipeline *pipeline, struct json_writer *w)
+static status write_unfilled(struct pipelines_context *context,
+                             const struct pipelines_row *pipeline, struct json_writer *w)
 {
-    struct streams_change *tables;
+    struct pipelines_change *tables;
     size_t count;
-    if (streams_tables_to_check(pipeline) == 0)
+    if (pipelines_tables_to_check(pipeline) == 0)
         return OK;
     TRY(tables__list(context, pipeline, &tables, &count));
     jw_put_array(w, "unfilled");
@@ -213,12 +216,12 @@ static status write_unfilled(struct streams_context *context,
 
 /* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
  * routes and of patterns have no names yet. */
-static status write_warning(struct streams_context *context,
-                            const struct streams_pipeline *pipeline, struct json_writer *w)
+static status write_warning(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            struct json_writer *w)
 {
     const struct pipeline_definition *d = &pipeline->definition;
     struct arena *arena = context->catalog->arena;
-    struct streams_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
+    struct pipelines_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
     bool has_key = pipeline_follows_keys(d);
     if (pipeline->last_commit_ms != 0 || d->start == PIPELINE_LATEST)
         return OK;
@@ -243,16 +246,16 @@ static status write_warning(struct streams_context *context,
     return OK;
 }
 
-status streams_show(struct streams_context *context, struct str name, uint64_t now_ms,
-                    struct json_writer *w)
+status pipelines_show(struct pipelines_context *context, struct str name, uint64_t now_ms,
+                      struct json_writer *w)
 {
-    struct streams_pipeline pipeline;
-    struct streams_partition *partitions;
-    struct streams_health health;
+    struct pipelines_row pipeline;
+    struct pipelines_partition *partitions;
+    struct pipelines_health health;
     char room[PIPELINE_SUBSCRIPTION_SIZE];
     size_t count;
-    TRY(streams_get(context, name, &pipeline));
-    TRY(streams_partitions(context, &pipeline, &partitions, &count));
+    TRY(pipelines_get(context, name, &pipeline));
+    TRY(pipelines_partitions(context, &pipeline, &partitions, &count));
     TRY(find_health(context, &pipeline, partitions, count, now_ms, &health));
     jw_object(w);
     jw_put_nonempty(w, "name", pipeline.name);
@@ -261,7 +264,7 @@ status streams_show(struct streams_context *context, struct str name, uint64_t n
     jw_put_nonempty(w, "owner", pipeline.owner.user);
     jw_put_bool(w, "has-secrets", pipeline.secrets.size > 0);
     jw_put_nonempty(w, "state", str_from(states[health.state]));
-    if (health.state == STREAMS_BLOCKED)
+    if (health.state == PIPELINES_BLOCKED)
         write_question(w, &pipeline, partitions, count);
     jw_put_nonempty(w, "problem", health.problem);
     TRY(write_warning(context, &pipeline, w));

@@ -6,7 +6,7 @@
  * spread by their number. A move costs both workers what they have fetched ahead. So a partition
  * moves only if this takes a fifth off its slot's load.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ static uint64_t blend(uint64_t before, bool has_before, uint64_t amount, uint64_
     return has_before ? (before + rate) / 2 : rate;
 }
 
-void spread__measure(struct streams_partition *partition, uint64_t messages, uint64_t bytes,
+void spread__measure(struct pipelines_partition *partition, uint64_t messages, uint64_t bytes,
                      uint64_t now_ms)
 {
     uint64_t took_ms = now_ms - u64_min(now_ms, partition->measured_ms);
@@ -30,16 +30,16 @@ void spread__measure(struct streams_partition *partition, uint64_t messages, uin
     partition->measured_ms = now_ms;
 }
 
-bool spread__is_flowing(const struct streams_pipeline *pipeline,
-                        const struct streams_partition *partition, uint64_t now_ms)
+bool spread__is_flowing(const struct pipelines_row *pipeline,
+                        const struct pipelines_partition *partition, uint64_t now_ms)
 {
     return partition->has_rates &&
            now_ms < partition->measured_ms + 2 * pipeline->definition.freshness_ms + SILENT_MS;
 }
 
 /* A partition with messages that wait has a load, also before a commit has measured it. */
-static uint64_t weight_of(const struct streams_pipeline *pipeline,
-                          const struct streams_partition *partition, uint64_t usual,
+static uint64_t weight_of(const struct pipelines_row *pipeline,
+                          const struct pipelines_partition *partition, uint64_t usual,
                           uint64_t now_ms)
 {
     if (partition->is_dormant)
@@ -49,12 +49,12 @@ static uint64_t weight_of(const struct streams_pipeline *pipeline,
     return partition->end > partition->next ? usual : 1;
 }
 
-status spread__loads(struct streams_context *context, const struct streams_pipeline *pipeline,
-                     struct streams_loads *out)
+status spread__loads(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                     struct pipelines_loads *out)
 {
-    uint64_t now_ms = streams__now(context), sum = 0, flowing = 0;
-    *out = (struct streams_loads){.count = (size_t)pipeline->definition.tasks};
-    TRY(streams_partitions(context, pipeline, &out->partitions, &out->partition_count));
+    uint64_t now_ms = pipelines__now(context), sum = 0, flowing = 0;
+    *out = (struct pipelines_loads){.count = (size_t)pipeline->definition.tasks};
+    TRY(pipelines_partitions(context, pipeline, &out->partitions, &out->partition_count));
     for (size_t i = 0; i < out->partition_count; i++)
         if (spread__is_flowing(pipeline, &out->partitions[i], now_ms)) {
             sum += out->partitions[i].bytes_per_s;
@@ -68,7 +68,7 @@ status spread__loads(struct streams_context *context, const struct streams_pipel
     return OK;
 }
 
-static uint32_t add_to_lightest(struct streams_loads *loads, uint64_t weight)
+static uint32_t add_to_lightest(struct pipelines_loads *loads, uint64_t weight)
 {
     uint32_t best = 0;
     for (uint32_t i = 1; i < loads->count; i++)
@@ -78,7 +78,7 @@ static uint32_t add_to_lightest(struct streams_loads *loads, uint64_t weight)
     return best;
 }
 
-uint32_t spread__place(struct streams_loads *loads)
+uint32_t spread__place(struct pipelines_loads *loads)
 {
     return add_to_lightest(loads, loads->usual);
 }
@@ -96,9 +96,9 @@ static int heaviest_first(const void *a, const void *b)
     return x->place < y->place ? -1 : x->place > y->place;
 }
 
-status spread__anew(struct streams_context *context, const struct streams_pipeline *pipeline)
+status spread__anew(struct pipelines_context *context, const struct pipelines_row *pipeline)
 {
-    struct streams_loads loads;
+    struct pipelines_loads loads;
     TRY(spread__loads(context, pipeline, &loads));
     size_t count = loads.partition_count;
     struct weighed *order = ARENA_ARRAY(context->catalog->arena, struct weighed, count + 1);
@@ -106,21 +106,20 @@ status spread__anew(struct streams_context *context, const struct streams_pipeli
         return FAIL(context->catalog->diag, NOMEM, "could not spread partitions: no memory");
     for (size_t i = 0; i < count; i++)
         order[i] = (struct weighed){
-            weight_of(pipeline, &loads.partitions[i], loads.usual, streams__now(context)), i};
+            weight_of(pipeline, &loads.partitions[i], loads.usual, pipelines__now(context)), i};
     qsort(order, count, sizeof(*order), heaviest_first);
     memset(loads.of, 0, sizeof(loads.of));
     for (size_t i = 0; i < count; i++) {
-        struct streams_partition *partition = &loads.partitions[order[i].place];
+        struct pipelines_partition *partition = &loads.partitions[order[i].place];
         partition->slot = add_to_lightest(&loads, u64_max(order[i].weight, 1));
-        TRY(streams__put_partition(context, pipeline, partition));
+        TRY(pipelines__put_partition(context, pipeline, partition));
     }
     return OK;
 }
 
 /* A slot whose task waits for a worker, or has a problem, would stop the partition. */
-static status find_lightest(struct streams_context *context,
-                            const struct streams_pipeline *pipeline,
-                            const struct streams_loads *loads, uint32_t *slot)
+static status find_lightest(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            const struct pipelines_loads *loads, uint32_t *slot)
 {
     for (uint32_t i = 0; i < pipeline->slots.count; i++) {
         struct jobs_task task;
@@ -133,11 +132,11 @@ static status find_lightest(struct streams_context *context,
     return OK;
 }
 
-status spread__even(struct streams_context *context, const struct streams_pipeline *pipeline,
+status spread__even(struct pipelines_context *context, const struct pipelines_row *pipeline,
                     uint32_t slot)
 {
-    struct streams_partition *best = NULL;
-    struct streams_loads loads;
+    struct pipelines_partition *best = NULL;
+    struct pipelines_loads loads;
     uint32_t lightest = slot;
     if (pipeline->slots.count < 2)
         return OK;
@@ -146,10 +145,10 @@ status spread__even(struct streams_context *context, const struct streams_pipeli
     uint64_t heavy = loads.of[slot], light = loads.of[lightest];
     uint64_t limit = heavy - u64_min(heavy, u64_max(heavy / GAIN_PART, GAIN_BYTES_MIN));
     for (size_t i = 0; i < loads.partition_count; i++) {
-        struct streams_partition *partition = &loads.partitions[i];
+        struct pipelines_partition *partition = &loads.partitions[i];
         if (partition->slot != slot)
             continue;
-        uint64_t weight = weight_of(pipeline, partition, loads.usual, streams__now(context));
+        uint64_t weight = weight_of(pipeline, partition, loads.usual, pipelines__now(context));
         uint64_t after = u64_max(heavy - weight, light + weight);
         if (after < limit) {
             limit = after;
@@ -159,5 +158,5 @@ status spread__even(struct streams_context *context, const struct streams_pipeli
     if (best == NULL)
         return OK;
     best->slot = lightest;
-    return streams__put_partition(context, pipeline, best);
+    return pipelines__put_partition(context, pipeline, best);
 }

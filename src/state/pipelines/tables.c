@@ -12,14 +12,14 @@
  */
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 #include <inttypes.h>
 
 /* A report checks the first tables; each of the others is checked at its next commit. */
 enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256, NAME_BYTES_MAX = 255 };
 
-#define CHANGE(name, kind, member) FIELD(struct streams_change, name, FIELD_##kind, member, 0)
+#define CHANGE(name, kind, member) FIELD(struct pipelines_change, name, FIELD_##kind, member, 0)
 static const struct field change_items[] = {
     CHANGE("table", TEXT, table),    CHANGE("id", U64, id),
     CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
@@ -30,16 +30,16 @@ static const struct field change_items[] = {
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
-static struct key watch_key(const struct streams_context *context,
-                            const struct streams_pipeline *pipeline, struct str table)
+static struct key watch_key(const struct pipelines_context *context,
+                            const struct pipelines_row *pipeline, struct str table)
 {
-    struct key key = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    struct key key = pipelines__key(context, pipeline, KEY_PIPELINE_TABLE);
     key_name(&key, table);
     return key;
 }
 
-status tables__look(struct streams_context *context, const struct streams_pipeline *pipeline,
-                    struct streams_change *change)
+status tables__look(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                    struct pipelines_change *change)
 {
     struct catalog_context *catalog = context->catalog;
     uint32_t warehouse = context->warehouse.id;
@@ -63,8 +63,8 @@ status tables__look(struct streams_context *context, const struct streams_pipeli
     return OK;
 }
 
-static status join_unfilled(struct streams_context *context, struct streams_pipeline *pipeline,
-                            struct streams_change before, struct streams_change *now)
+static status join_unfilled(struct pipelines_context *context, struct pipelines_row *pipeline,
+                            struct pipelines_change before, struct pipelines_change *now)
 {
     struct buf list, whys;
     struct str name;
@@ -72,32 +72,32 @@ static status join_unfilled(struct streams_context *context, struct streams_pipe
     if (now->is_emptied || now->snapshot == CATALOG_NO_SNAPSHOT)
         before.unfilled = before.why = STR("");
     buf_init(&whys, context->catalog->arena, SIZE_MAX);
-    streams_whys_add(&whys, before.why);
-    streams_whys_add(&whys, now->why);
+    pipelines_whys_add(&whys, before.why);
+    pipelines_whys_add(&whys, now->why);
     TRY(buf_finish(&whys, "the unfilled columns", context->catalog->diag));
     now->why = buf_view(&whys);
     if (now->unfilled.size > 0)
-        pipeline->unfilled_ms = streams__now(context);
+        pipeline->unfilled_ms = pipelines__now(context);
     buf_init(&list, context->catalog->arena, SIZE_MAX);
     buf_str(&list, before.unfilled);
     for (struct str rest = now->unfilled; str_split(&rest, ',', &name);)
-        streams_names_add(&list, str_trim(name));
+        pipelines_names_add(&list, str_trim(name));
     TRY(buf_finish(&list, "the unfilled columns", context->catalog->diag));
-    now->unfilled = str_cut(buf_view(&list), STREAMS_TEXT_MAX);
+    now->unfilled = str_cut(buf_view(&list), PIPELINES_TEXT_MAX);
     pipeline->unfilled_tables += now->unfilled.size > 0 && now->snapshot != CATALOG_NO_SNAPSHOT;
     return OK;
 }
 
-status tables__watch(struct streams_context *context, struct streams_pipeline *pipeline,
-                     const struct streams_change *change)
+status tables__watch(struct pipelines_context *context, struct pipelines_row *pipeline,
+                     const struct pipelines_change *change)
 {
     const struct catalog_context *catalog = context->catalog;
     struct key key = watch_key(context, pipeline, change->table);
-    struct streams_change before = {.id = 0}, now = *change;
+    struct pipelines_change before = {.id = 0}, now = *change;
     bool found = false;
     if (str_eq(change->table, pipeline->definition.rejected_table))
         return OK;
-    TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
+    TRY(pipelines__read(context, &key, &tables__change_fields, &before, &found));
     now.source = now.source.size > 0 ? now.source : before.source;
     now.key = now.key != NULL ? now.key : before.key;
     now.event_shape = now.event_shape > 0 ? now.event_shape : before.event_shape;
@@ -111,7 +111,7 @@ status tables__watch(struct streams_context *context, struct streams_pipeline *p
     if (!found && pipeline->table_count++ >= WATCHED_MAX)
         return FAIL(catalog->diag, ILLEGAL_ARGUMENT, "a pipeline writes to at most %d tables",
                     WATCHED_MAX);
-    return streams__write(context, &key, &tables__change_fields, &now);
+    return pipelines__write(context, &key, &tables__change_fields, &now);
 }
 
 /* --- sources and keys --- */
@@ -126,8 +126,8 @@ static bool is_key(const struct json *key)
     return json_is(key, JSON_ARRAY) && json_size(key) <= PIPELINE_KEY_MAX;
 }
 
-static status read_findings(const struct streams_context *context, const struct json *claim,
-                            struct streams_change *change)
+static status read_findings(const struct pipelines_context *context, const struct json *claim,
+                            struct pipelines_change *change)
 {
     bool may_store = false;
     TRY(doubts__can_be_stored(context, &may_store));
@@ -140,15 +140,15 @@ static status read_findings(const struct streams_context *context, const struct 
     return OK;
 }
 
-status tables__claim(struct streams_context *context, const struct streams_pipeline *pipeline,
-                     const struct json *claims, struct streams_change *change)
+status tables__claim(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                     const struct json *claims, struct pipelines_change *change)
 {
     struct diag *diag = context->catalog->diag;
     const struct json *claim = json_get_str(claims, change->table);
     struct key key = watch_key(context, pipeline, change->table);
-    struct streams_change before = {.id = 0};
+    struct pipelines_change before = {.id = 0};
     bool found = false, may_store = false;
-    TRY(streams__has_0_3_3(context, &may_store));
+    TRY(pipelines__has_0_3_3(context, &may_store));
     if (claim == NULL || !may_store)
         return OK;
     TRY(json_opt_str(claim, "source", "a table", diag, &change->source, &found));
@@ -163,7 +163,7 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
     if (change->source.size > NAME_BYTES_MAX || (change->key != NULL && !is_key(change->key)))
         return FAIL(diag, INVALID,
                     "a table's \"source\" is a name, and its \"key\" a list of names");
-    TRY(streams__read(context, &key, &tables__change_fields, &before, &found));
+    TRY(pipelines__read(context, &key, &tables__change_fields, &before, &found));
     if ((before.source.size > 0 && change->source.size > 0 &&
          !str_eq(before.source, change->source)) ||
         (before.key != NULL && change->key != NULL && !json_equal(before.key, change->key)))
@@ -174,10 +174,10 @@ status tables__claim(struct streams_context *context, const struct streams_pipel
     return OK;
 }
 
-status tables__change_key(struct streams_context *context, struct streams_pipeline *pipeline,
+status tables__change_key(struct pipelines_context *context, struct pipelines_row *pipeline,
                           const struct json *question)
 {
-    struct streams_change watched = {.table = STR("")};
+    struct pipelines_change watched = {.table = STR("")};
     const struct json *columns = json_get(question, "key");
     bool found = false;
     (void)json_as_str(json_get(question, "table"), &watched.table);
@@ -186,7 +186,7 @@ status tables__change_key(struct streams_context *context, struct streams_pipeli
         return FAIL(context->catalog->diag, INVALID,
                     "the question needs a \"table\" of the pipeline, and its new \"key\"");
     struct key key = watch_key(context, pipeline, watched.table);
-    TRY(streams__read(context, &key, &tables__change_fields, &watched, &found));
+    TRY(pipelines__read(context, &key, &tables__change_fields, &watched, &found));
     if (!found) { /* the pipeline has no rows there that it could lose */
         TRY(tables__look(context, pipeline, &watched));
         if (watched.id == 0 || pipeline->table_count >= WATCHED_MAX)
@@ -196,31 +196,31 @@ status tables__change_key(struct streams_context *context, struct streams_pipeli
         pipeline->table_count++;
     }
     watched.key = columns;
-    return streams__write(context, &key, &tables__change_fields, &watched);
+    return pipelines__write(context, &key, &tables__change_fields, &watched);
 }
 
-status tables__list(struct streams_context *context, const struct streams_pipeline *pipeline,
-                    struct streams_change **out, size_t *out_count)
+status tables__list(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                    struct pipelines_change **out, size_t *out_count)
 {
-    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    struct key prefix = pipelines__key(context, pipeline, KEY_PIPELINE_TABLE);
     void *rows = NULL;
-    TRY(streams__read_all(context, &prefix, &tables__change_fields, sizeof(**out),
-                          (size_t)u64_min(pipeline->table_count, WATCHED_MAX), &rows, out_count));
+    TRY(pipelines__read_all(context, &prefix, &tables__change_fields, sizeof(**out),
+                            (size_t)u64_min(pipeline->table_count, WATCHED_MAX), &rows, out_count));
     *out = rows;
     return OK;
 }
 
-status tables__release(struct streams_context *context, const struct streams_pipeline *pipeline,
-                       struct streams_change *watched)
+status tables__release(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                       struct pipelines_change *watched)
 {
     struct key key = watch_key(context, pipeline, watched->table);
     watched->source = STR("");
-    return streams__write(context, &key, &tables__change_fields, watched);
+    return pipelines__write(context, &key, &tables__change_fields, watched);
 }
 
-status tables__are_filled(struct streams_context *context, struct streams_pipeline *pipeline)
+status tables__are_filled(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
-    struct streams_change *tables;
+    struct pipelines_change *tables;
     size_t count;
     TRY(tables__list(context, pipeline, &tables, &count));
     for (size_t i = 0; i < count; i++) {
@@ -228,31 +228,31 @@ status tables__are_filled(struct streams_context *context, struct streams_pipeli
         if (tables[i].unfilled.size == 0)
             continue;
         tables[i].unfilled = tables[i].why = STR("");
-        TRY(streams__write(context, &key, &tables__change_fields, &tables[i]));
+        TRY(pipelines__write(context, &key, &tables__change_fields, &tables[i]));
     }
     pipeline->unfilled_tables = 0;
     pipeline->doubts = STR("");
-    return streams__put(context, pipeline);
+    return pipelines__put(context, pipeline);
 }
 
 /* --- other tables --- */
 
 /* *out has the rows that were deleted. */
-static status unwatch_all(struct streams_context *context, struct streams_pipeline *pipeline,
-                          struct streams_change **out, size_t *out_count)
+static status unwatch_all(struct pipelines_context *context, struct pipelines_row *pipeline,
+                          struct pipelines_change **out, size_t *out_count)
 {
-    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    struct key prefix = pipelines__key(context, pipeline, KEY_PIPELINE_TABLE);
     TRY(tables__list(context, pipeline, out, out_count));
     pipeline->table_count = pipeline->unfilled_tables = 0;
-    return streams__delete_all(context, &prefix);
+    return pipelines__delete_all(context, &prefix);
 }
 
-static status keep_reports(struct streams_context *context, struct streams_pipeline *pipeline,
-                           const struct streams_change *tables, size_t count)
+static status keep_reports(struct pipelines_context *context, struct pipelines_row *pipeline,
+                           const struct pipelines_change *tables, size_t count)
 {
     struct buf names;
     buf_init(&names, context->catalog->arena, SIZE_MAX);
-    for (size_t i = 0; i < count && names.size < STREAMS_TEXT_MAX; i++)
+    for (size_t i = 0; i < count && names.size < PIPELINES_TEXT_MAX; i++)
         if (tables[i].unfilled.size > 0)
             buf_printf(&names, "%s%.*s (%.*s)", names.size > 0 ? ", " : "",
                        STR_ARG(tables[i].table), STR_ARG(tables[i].unfilled));
@@ -263,32 +263,32 @@ static status keep_reports(struct streams_context *context, struct streams_pipel
                        "these tables and columns were named earlier: ", buf_view(&names));
 }
 
-status tables__forget(struct streams_context *context, struct streams_pipeline *pipeline)
+status tables__forget(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
-    struct streams_change *tables;
+    struct pipelines_change *tables;
     size_t count;
     TRY(unwatch_all(context, pipeline, &tables, &count));
     return keep_reports(context, pipeline, tables, count);
 }
 
 /* Empty if the pipeline has read several topics, or none. */
-static status find_only_topic(struct streams_context *context,
-                              const struct streams_pipeline *pipeline, struct str *out)
+static status find_only_topic(struct pipelines_context *context,
+                              const struct pipelines_row *pipeline, struct str *out)
 {
-    struct streams_partition *all;
+    struct pipelines_partition *all;
     size_t count;
-    TRY(streams_partitions(context, pipeline, &all, &count));
+    TRY(pipelines_partitions(context, pipeline, &all, &count));
     *out = count > 0 && str_eq(all[0].topic, all[count - 1].topic) ? all[0].topic : STR("");
     return OK;
 }
 
 /* Watches the table under the name that the definition now gives it, if it has one. */
-static status watch_again(struct streams_context *context, struct streams_pipeline *pipeline,
-                          struct streams_change table, struct str only_topic, bool *out_is_same)
+static status watch_again(struct pipelines_context *context, struct pipelines_row *pipeline,
+                          struct pipelines_change table, struct str only_topic, bool *out_is_same)
 {
     const struct pipeline_definition *d = &pipeline->definition;
     struct str topic = table.source.size > 0 ? table.source : only_topic;
-    struct streams_change named = {
+    struct pipelines_change named = {
         .table = pipeline_table_name(d, topic, table.source, context->catalog->arena)};
     if (named.table.data == NULL)
         return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
@@ -302,10 +302,10 @@ static status watch_again(struct streams_context *context, struct streams_pipeli
     return tables__watch(context, pipeline, &table);
 }
 
-status tables__follow_names(struct streams_context *context, struct streams_pipeline *pipeline,
+status tables__follow_names(struct pipelines_context *context, struct pipelines_row *pipeline,
                             bool *out_has_others)
 {
-    struct streams_change *tables;
+    struct pipelines_change *tables;
     struct str only_topic;
     size_t count, left = 0;
     TRY(find_only_topic(context, pipeline, &only_topic));
@@ -324,7 +324,7 @@ status tables__follow_names(struct streams_context *context, struct streams_pipe
 /* --- lost rows --- */
 
 /* Where the ancestors have expired, or are too many, the table counts as whole. */
-static status has_lost(struct streams_context *context, const struct streams_change *watched,
+static status has_lost(struct pipelines_context *context, const struct pipelines_change *watched,
                        int64_t at, bool *out)
 {
     struct pack_cache last_pack = {.of = {0, 0}};
@@ -343,11 +343,11 @@ static status has_lost(struct streams_context *context, const struct streams_cha
     return OK;
 }
 
-static status check(struct streams_context *context, const struct streams_pipeline *pipeline,
-                    const struct streams_change *watched, struct str *out_text)
+static status check(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                    const struct pipelines_change *watched, struct str *out_text)
 {
     struct arena *arena = context->catalog->arena;
-    struct streams_change now = {.table = watched->table};
+    struct pipelines_change now = {.table = watched->table};
     bool is_lost = false;
     TRY(tables__look(context, pipeline, &now));
     if (now.id == watched->id)
@@ -367,27 +367,27 @@ static status check(struct streams_context *context, const struct streams_pipeli
                : FAIL(context->catalog->diag, NOMEM, "could not check a table: no memory");
 }
 
-status tables__check(struct streams_context *context, const struct streams_pipeline *pipeline,
+status tables__check(struct pipelines_context *context, const struct pipelines_row *pipeline,
                      struct str table, struct str *out_text)
 {
     struct key key = watch_key(context, pipeline, table);
-    struct streams_change watched = {.id = 0};
+    struct pipelines_change watched = {.id = 0};
     bool found = false;
     *out_text = STR("");
-    TRY(streams__read(context, &key, &tables__change_fields, &watched, &found));
+    TRY(pipelines__read(context, &key, &tables__change_fields, &watched, &found));
     return found ? check(context, pipeline, &watched, out_text) : OK;
 }
 
-status tables__check_some(struct streams_context *context, const struct streams_pipeline *pipeline,
+status tables__check_some(struct pipelines_context *context, const struct pipelines_row *pipeline,
                           struct str *out_text)
 {
-    struct key prefix = streams__key(context, pipeline, KEY_PIPELINE_TABLE);
+    struct key prefix = pipelines__key(context, pipeline, KEY_PIPELINE_TABLE);
     void *rows = NULL;
     size_t count = 0;
     *out_text = STR("");
-    TRY(streams__read_all(context, &prefix, &tables__change_fields, sizeof(struct streams_change),
-                          CHECKED_MAX, &rows, &count));
-    const struct streams_change *watched = rows;
+    TRY(pipelines__read_all(context, &prefix, &tables__change_fields,
+                            sizeof(struct pipelines_change), CHECKED_MAX, &rows, &count));
+    const struct pipelines_change *watched = rows;
     for (size_t i = 0; i < count && out_text->size == 0; i++)
         TRY(check(context, pipeline, &watched[i], out_text));
     return OK;

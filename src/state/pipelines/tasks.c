@@ -5,11 +5,11 @@
  * A task belongs to a pipeline because a slot has its number, and never because of its kind or its
  * input, which any client can choose.
  */
-#include "state/pipelines/streams_internal.h"
+#include "state/pipelines/pipelines_internal.h"
 
 enum { INPUT_BYTES_MAX = 4096, TASK_CPU_MILLI = 1000 };
 
-status streams__cancel_tasks(struct streams_context *context, struct streams_pipeline *pipeline)
+status pipelines__cancel_tasks(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
     for (size_t i = 0; i < pipeline->slots.count; i++)
         TRY(jobs_cancel(context->jobs, pipeline->slots.items[i].task));
@@ -17,7 +17,7 @@ status streams__cancel_tasks(struct streams_context *context, struct streams_pip
     return OK;
 }
 
-static status add_task(struct streams_context *context, struct streams_pipeline *pipeline)
+static status add_task(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
     struct jobs_task task;
     struct json_writer w;
@@ -30,40 +30,40 @@ static status add_task(struct streams_context *context, struct streams_pipeline 
     jw_put_u64(&w, "slot", pipeline->slots.count);
     jw_end(&w);
     TRY(buf_finish(&input, "the input of a task", context->jobs->diag));
-    const struct jobs_work work = {.kind = STR(STREAMS_KIND),
+    const struct jobs_work work = {.kind = STR(PIPELINES_KIND),
                                    .queue = STR(JOBS_STREAMS_QUEUE),
                                    .input = buf_view(&input),
                                    .band = JOBS_INGEST,
                                    .owner = pipeline->owner,
                                    .need.of[JOBS_CPU_MILLI] = TASK_CPU_MILLI};
     TRY(jobs_submit_endless(context->jobs, &work, &task));
-    pipeline->slots.items[pipeline->slots.count++] = (struct streams_slot){.task = task.id};
+    pipeline->slots.items[pipeline->slots.count++] = (struct pipelines_slot){.task = task.id};
     return OK;
 }
 
-status streams__restart(struct streams_context *context, struct streams_pipeline *pipeline)
+status pipelines__restart(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
-    bool runs = !pipeline->is_paused && pipeline->question == STREAMS_NO_QUESTION;
-    TRY(streams__cancel_tasks(context, pipeline));
+    bool runs = !pipeline->is_paused && pipeline->question == PIPELINES_NO_QUESTION;
+    TRY(pipelines__cancel_tasks(context, pipeline));
     while (runs && pipeline->slots.count < pipeline->definition.tasks)
         TRY(add_task(context, pipeline));
-    return streams__put(context, pipeline);
+    return pipelines__put(context, pipeline);
 }
 
-status streams__block(struct streams_context *context, struct streams_pipeline *pipeline,
-                      enum streams_question question, struct str topic, struct str text)
+status pipelines__block(struct pipelines_context *context, struct pipelines_row *pipeline,
+                        enum pipelines_question question, struct str topic, struct str text)
 {
     if (text.data == NULL)
         return FAIL(context->catalog->diag, NOMEM, "could not block a pipeline: no memory");
     pipeline->question = question;
     pipeline->question_topic = topic;
-    pipeline->question_text = str_cut(text, STREAMS_TEXT_MAX);
-    pipeline->trouble_ms = streams__now(context);
-    return streams__restart(context, pipeline);
+    pipeline->question_text = str_cut(text, PIPELINES_TEXT_MAX);
+    pipeline->trouble_ms = pipelines__now(context);
+    return pipelines__restart(context, pipeline);
 }
 
-status streams__slot(struct streams_context *context, const struct streams_pipeline *pipeline,
-                     uint64_t task, uint64_t fence, uint32_t *out)
+status pipelines__slot(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                       uint64_t task, uint64_t fence, uint32_t *out)
 {
     for (uint32_t i = 0; i < pipeline->slots.count; i++)
         if (pipeline->slots.items[i].task == task) {
@@ -74,7 +74,7 @@ status streams__slot(struct streams_context *context, const struct streams_pipel
                 "the task is not one of the pipeline %.*s, which %s: nothing was done for it. Stop "
                 "working on it",
                 STR_ARG(pipeline->name),
-                pipeline->question != STREAMS_NO_QUESTION ? "is blocked"
-                : pipeline->is_paused                     ? "is paused"
-                                                          : "has other tasks");
+                pipeline->question != PIPELINES_NO_QUESTION ? "is blocked"
+                : pipeline->is_paused                       ? "is paused"
+                                                            : "has other tasks");
 }

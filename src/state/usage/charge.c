@@ -48,7 +48,7 @@ static struct usage_resource resource_of(struct catalog_context *context,
 }
 
 static status charge(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t id,
-                     const struct streams_writer *pipeline, struct jobs_usage usage)
+                     const struct pipelines_writer *pipeline, struct jobs_usage usage)
 {
     const struct usage_day sums = {
         .cpu_ms = usage.cpu_ms, .reads = usage.reads, .writes = usage.writes};
@@ -72,7 +72,7 @@ static status charge(struct catalog_context *catalog, struct jobs_context *jobs,
 }
 
 void charge_task(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t task,
-                 const struct streams_writer *pipeline, struct jobs_usage usage)
+                 const struct pipelines_writer *pipeline, struct jobs_usage usage)
 {
     struct diag ignored = {.count = 0};
     struct catalog_context own_catalog = *catalog;

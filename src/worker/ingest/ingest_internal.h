@@ -11,7 +11,7 @@
  *     again. If that has changed, the topic is another one, and the pipeline stops with a question.
  */
 #include "io/source/source.h"
-#include "state/pipelines/streams.h"
+#include "state/pipelines/pipelines.h"
 #include "table/writer/rows.h"
 #include "worker/decode/format.h"
 #include "worker/ingest/upsert/key_index.h"
@@ -174,7 +174,7 @@ struct ingest_sink {
 struct ingest_counts {
     uint64_t messages, rows, rejected;
     int64_t oldest_ms; /* 0: none */
-    struct streams_reasons reasons;
+    struct pipelines_reasons reasons;
 };
 /* A part of a replay: its commit removes these files of the rejected table, or `count` rows. */
 struct replace_file;

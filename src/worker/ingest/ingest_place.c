@@ -39,15 +39,15 @@ static uint32_t kind_of(struct str reason)
 
 static status count_reason(struct ingest *ingest, struct str text, struct diag *diag)
 {
-    struct streams_reasons *reasons = &ingest->counts.reasons;
-    struct streams_reason reason = {.kind = kind_of(text), .count = 1};
+    struct pipelines_reasons *reasons = &ingest->counts.reasons;
+    struct pipelines_reason reason = {.kind = kind_of(text), .count = 1};
     for (size_t i = 0; i < reasons->count; i++)
         if (reasons->items[i].kind == reason.kind)
             reason.text = reasons->items[i].text;
     if (reason.text.data == NULL &&
-        (reason.text = arena_copy(&ingest->batch, str_cut(text, STREAMS_TEXT_MAX))).data == NULL)
+        (reason.text = arena_copy(&ingest->batch, str_cut(text, PIPELINES_TEXT_MAX))).data == NULL)
         return ingest__no_memory(diag);
-    streams_reasons_add(reasons, reason);
+    pipelines_reasons_add(reasons, reason);
     return OK;
 }
 
@@ -62,7 +62,7 @@ static status ask(struct ingest *ingest, const struct ingest_message *message, s
                 "the message at offset %" PRId64 " of partition %" PRId32
                 " of %.*s would be rejected: %.*s",
                 message->offset, message->partition, STR_ARG(message->topic),
-                STR_ARG(str_cut(reason, STREAMS_TEXT_MAX * 3 / 4)));
+                STR_ARG(str_cut(reason, PIPELINES_TEXT_MAX * 3 / 4)));
 }
 
 /* A reason may quote bytes of the message. */

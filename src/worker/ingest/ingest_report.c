@@ -21,7 +21,7 @@ static void begin_partition(struct json_writer *w, const struct ingest_partition
 static void write_position(struct json_writer *w, const char *key, const char *text_key,
                            const struct source_position *position)
 {
-    char text[STREAMS_POSITION_MAX + 1];
+    char text[PIPELINES_POSITION_MAX + 1];
     jw_put_i64(w, key, position->offset);
     if (position->kind != SOURCE_BY_ENTRY || text_key == NULL)
         return;
@@ -60,7 +60,7 @@ static void write_mark(struct json_writer *w, const struct ingest_partition *par
     const struct ingest_mark *mark = &partition->last;
     uint64_t schemas_id = partition->topic->schemas_id != 0 ? partition->topic->schemas_id
                                                             : partition->anchor.schemas_id;
-    char text[2 * STREAMS_MARK_MAX];
+    char text[2 * PIPELINES_MARK_MAX];
     if (!source_is_position(&mark->at))
         return;
     int size = snprintf(text, sizeof(text), "%" PRId64 ":%" PRIu64, mark->at.offset, mark->hash);
@@ -97,7 +97,7 @@ static void write_missing(const struct ingest *ingest, struct json_writer *w)
     jw_end(w);
 }
 
-static void write_reasons(const struct streams_reasons *reasons, struct json_writer *w)
+static void write_reasons(const struct pipelines_reasons *reasons, struct json_writer *w)
 {
     jw_put_array(w, "reasons");
     for (size_t i = 0; i < reasons->count; i++) {

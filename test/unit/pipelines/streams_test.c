@@ -68,18 +68,18 @@ static const struct json *parse(struct scene *scene, struct str text)
     return json;
 }
 
-static status answer(struct asked *asked, struct streams_context *context)
+static status answer(struct asked *asked, struct pipelines_context *context)
 {
-    struct streams_pipeline pipeline;
+    struct pipelines_row pipeline;
     struct json_writer w;
     struct buf text;
     buf_init(&text, &asked->scene->jobs.arena, SIZE_MAX);
     json_writer_init(&w, &text);
     if (asked->what == SHOW) {
-        TRY(streams_show(context, STR("p"), asked->scene->jobs.now_ms, &w));
+        TRY(pipelines_show(context, STR("p"), asked->scene->jobs.now_ms, &w));
     } else {
         jw_object(&w);
-        TRY(streams_report(context, STR("p"), asked->body, &w, &pipeline));
+        TRY(pipelines_report(context, STR("p"), asked->body, &w, &pipeline));
         jw_end(&w);
     }
     asked->scene->answer = parse(asked->scene, buf_view(&text));
@@ -90,20 +90,20 @@ static status apply(struct command *command, struct command_context *all)
 {
     struct asked *asked = command->user;
     struct catalog_context *catalog = &all->catalog;
-    struct streams_context context = {.catalog = catalog, .jobs = &all->jobs};
+    struct pipelines_context context = {.catalog = catalog, .jobs = &all->jobs};
     struct catalog_request request = {.op = CATALOG_TRANSACTION_COMMIT, .body = asked->body};
     if (asked->what == LAKE)
         return catalog_warehouse_put(catalog, STR("lake"), STR("file:///lake"), PUBLISH_ASYNC);
     TRY(catalog_warehouse_get(catalog->view, catalog->arena, STR(""), catalog->options,
                               catalog->diag, &context.warehouse));
     switch ((int)asked->what) {
-    case CREATE: return streams_create(&context, asked->body, STR(""));
-    case REPLACE: return streams_replace(&context, STR("p"), asked->body, NULL);
-    case DELETE: return streams_delete(&context, STR("p"));
-    case PAUSE: return streams_pause(&context, STR("p"));
-    case RESUME: return streams_resume(&context, STR("p"), asked->body);
-    case REWIND: return streams_rewind(&context, STR("p"), asked->body);
-    case REPLAY: return streams_replay(&context, STR("p"));
+    case CREATE: return pipelines_create(&context, asked->body, STR(""));
+    case REPLACE: return pipelines_replace(&context, STR("p"), asked->body, NULL);
+    case DELETE: return pipelines_delete(&context, STR("p"));
+    case PAUSE: return pipelines_pause(&context, STR("p"));
+    case RESUME: return pipelines_resume(&context, STR("p"), asked->body);
+    case REWIND: return pipelines_rewind(&context, STR("p"), asked->body);
+    case REPLAY: return pipelines_replay(&context, STR("p"));
     case TABLE:
         request.op = CATALOG_TABLE_CREATE;
         request.ident = (struct catalog_ident){namespace, 1, STR("")};
@@ -421,9 +421,9 @@ static void the_history_is_bounded(void **state)
     struct scene *scene = *state;
     uint64_t then_ms = 0;
     start(scene, TOPIC, PART(0, 0, 99));
-    for (int i = 0; i <= STREAMS_HISTORY_MAX; i++) {
+    for (int i = 0; i <= PIPELINES_HISTORY_MAX; i++) {
         scene->jobs.now_ms += 10;
-        then_ms = i == STREAMS_HISTORY_MAX - 2 ? scene->jobs.now_ms + 5 : then_ms;
+        then_ms = i == PIPELINES_HISTORY_MAX - 2 ? scene->jobs.now_ms + 5 : then_ms;
         DONE(move(scene, 0, "", 0, i, i + 1));
         fixture_forget(&scene->jobs);
     }

@@ -34,7 +34,7 @@ struct manage_route {
     /* Core thread: a change of the catalog, or of jobs. */
     status (*change)(struct manage_call *call, struct catalog_context *context);
     status (*change_jobs)(struct manage_call *call, struct jobs_context *context);
-    status (*change_streams)(struct manage_call *call, struct streams_context *context);
+    status (*change_streams)(struct manage_call *call, struct pipelines_context *context);
     /* Core thread, with call->access: a change of tokens, roles or grants. */
     status (*change_access)(struct manage_call *call);
     struct command_operation operation; /* names the change in logs; calls one of the four above */
@@ -150,7 +150,7 @@ status manage__warehouse_show(struct manage_call *call);
 status manage__warehouse_prepare_create(struct manage_call *call);
 status manage__warehouse_prepare_update(struct manage_call *call);
 status manage__warehouse_change(struct manage_call *call, struct catalog_context *context);
-status manage__warehouse_drop(struct manage_call *call, struct streams_context *context);
+status manage__warehouse_drop(struct manage_call *call, struct pipelines_context *context);
 /* manage_owner.c */
 status manage__ownership(struct manage_call *call);
 status manage__ownership_tables(struct manage_call *call);
@@ -235,14 +235,14 @@ status manage__pipeline(struct manage_call *call);
 /* Whether the definition in the body names an address that is plainly not public. */
 bool manage__pipeline_is_private(const struct manage_call *call);
 status manage__pipeline_prepare(struct manage_call *call);
-status manage__pipeline_create(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_replace(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_delete(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_pause(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_resume(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_rewind(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_replay(struct manage_call *call, struct streams_context *context);
-status manage__pipeline_report(struct manage_call *call, struct streams_context *context);
+status manage__pipeline_create(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_replace(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_delete(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_pause(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_resume(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_rewind(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_replay(struct manage_call *call, struct pipelines_context *context);
+status manage__pipeline_report(struct manage_call *call, struct pipelines_context *context);
 /* manage_policy.c; {n} is in call->ident.name */
 status manage__policies(struct manage_call *call);
 status manage__policy(struct manage_call *call);

@@ -530,11 +530,11 @@ static status charge(struct manage_call *call, struct jobs_context *context,
                      const struct word *word)
 {
     struct catalog_context catalog = catalog_of(call, context);
-    struct streams_writer *pipeline = NULL;
+    struct pipelines_writer *pipeline = NULL;
     struct str usage;
     if (!json_as_str(json_get(call->body, "usage"), &usage))
         return OK;
-    TRY(streams_writer_of(&catalog, context, word->task, word->fence, &pipeline));
+    TRY(pipelines_writer_of(&catalog, context, word->task, word->fence, &pipeline));
     charge_task(&catalog, context, word->task, pipeline, charge_parse(usage));
     return OK;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_pipeline.c - pipelines over HTTP (state/pipelines/streams.h has their rules).
+ * manage_pipeline.c - pipelines over HTTP (state/pipelines/pipelines.h has their rules).
  *
  * The member "secrets" of a definition is sealed before it reaches the log. Only the answer to a
  * report, which needs the live fence of one of the pipeline's tasks, has it in clear text.
@@ -13,11 +13,11 @@
 
 enum { HOST_MAX = 256, SHOW_ARENA_BYTES = 64 << 20 };
 
-static status show(struct manage_call *call, struct streams_context *context, struct str name)
+static status show(struct manage_call *call, struct pipelines_context *context, struct str name)
 {
     struct json_writer w;
     json_writer_init(&w, &call->answer);
-    return streams_show(context, name, hlc_ms(context->catalog->stamp), &w);
+    return pipelines_show(context, name, hlc_ms(context->catalog->stamp), &w);
 }
 
 /* --- reading --- */
@@ -31,9 +31,9 @@ static status write_pipeline(struct manage_call *call, const struct catalog_ware
     struct arena arena;
     struct catalog_context catalog = {.view = view, .arena = &arena, .diag = &call->diag};
     struct jobs_context jobs = {.view = view, .arena = &arena, .diag = &call->diag};
-    struct streams_context context = {&catalog, &jobs, *warehouse};
+    struct pipelines_context context = {&catalog, &jobs, *warehouse};
     arena_init(&arena, call->exchange->arena->allocator, SHOW_ARENA_BYTES);
-    status result = streams_show(&context, name, env->ops->wall_ns(env) / 1000000, w);
+    status result = pipelines_show(&context, name, env->ops->wall_ns(env) / 1000000, w);
     arena_deinit(&arena);
     return result;
 }
@@ -42,12 +42,12 @@ status manage__pipelines(struct manage_call *call)
 {
     struct catalog_context catalog = {
         .view = &call->snapshot->reader, .arena = call->exchange->arena, .diag = &call->diag};
-    struct streams_context context = {.catalog = &catalog};
+    struct pipelines_context context = {.catalog = &catalog};
     struct json_writer w;
     struct str *names;
     size_t count;
     TRY(manage__warehouse(call, catalog.view, catalog.arena, &context.warehouse));
-    TRY(streams_list(&context, &names, &count));
+    TRY(pipelines_list(&context, &names, &count));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
     jw_put_array(&w, "pipelines");
@@ -160,8 +160,8 @@ status manage__pipeline_prepare(struct manage_call *call)
                      &call->sealed);
 }
 
-static status write_definition(struct manage_call *call, struct streams_context *context,
-                               const struct streams_pipeline *pipeline, struct json_writer *w)
+static status write_definition(struct manage_call *call, struct pipelines_context *context,
+                               const struct pipelines_row *pipeline, struct json_writer *w)
 {
     struct arena *arena = context->catalog->arena;
     struct str purpose, plain;
@@ -178,7 +178,7 @@ static status write_definition(struct manage_call *call, struct streams_context 
 
 /* --- rights --- */
 
-static status check_effect(struct manage_call *call, struct streams_context *context,
+static status check_effect(struct manage_call *call, struct pipelines_context *context,
                            const struct pipeline_definition *definition,
                            const struct jobs_owner *owner)
 {
@@ -191,7 +191,7 @@ static status check_effect(struct manage_call *call, struct streams_context *con
 }
 
 /* The caller becomes the owner of the definition in the body. */
-static status take_ownership(struct manage_call *call, struct streams_context *context)
+static status take_ownership(struct manage_call *call, struct pipelines_context *context)
 {
     struct pipeline_definition definition;
     TRY(pipeline_definition_read(call->body, context->catalog->arena, &call->diag, &definition));
@@ -200,10 +200,10 @@ static status take_ownership(struct manage_call *call, struct streams_context *c
 }
 
 /* The caller makes the pipeline write, and the owner stays. */
-static status check_stored(struct manage_call *call, struct streams_context *context)
+static status check_stored(struct manage_call *call, struct pipelines_context *context)
 {
-    struct streams_pipeline pipeline;
-    TRY(streams_get(context, call->ident.name, &pipeline));
+    struct pipelines_row pipeline;
+    TRY(pipelines_get(context, call->ident.name, &pipeline));
     return check_effect(call, context, &pipeline.definition, &pipeline.owner);
 }
 
@@ -216,67 +216,67 @@ static status check_rollback(void *self, const struct catalog_request *request)
 
 /* --- changes --- */
 
-status manage__pipeline_create(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_create(struct manage_call *call, struct pipelines_context *context)
 {
     TRY(take_ownership(call, context));
-    TRY(streams_create(context, call->body, call->sealed));
+    TRY(pipelines_create(context, call->body, call->sealed));
     struct str name = json_text(call->body, "name");
     call->http = 201;
     return show(call, context, name);
 }
 
-status manage__pipeline_replace(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_replace(struct manage_call *call, struct pipelines_context *context)
 {
     bool keeps = json_is_null(json_get(call->body, "secrets"));
     TRY(take_ownership(call, context));
     /* The right to replace a pipeline is no right to learn its secrets. */
     if (keeps && call->access->is_enforced)
-        TRY(streams_check_receivers(context, call->ident.name, call->body));
-    TRY(streams_replace(context, call->ident.name, call->body, keeps ? NULL : &call->sealed));
+        TRY(pipelines_check_receivers(context, call->ident.name, call->body));
+    TRY(pipelines_replace(context, call->ident.name, call->body, keeps ? NULL : &call->sealed));
     return show(call, context, call->ident.name);
 }
 
-status manage__pipeline_delete(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_delete(struct manage_call *call, struct pipelines_context *context)
 {
-    return streams_delete(context, call->ident.name);
+    return pipelines_delete(context, call->ident.name);
 }
 
-status manage__pipeline_pause(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_pause(struct manage_call *call, struct pipelines_context *context)
 {
-    TRY(streams_pause(context, call->ident.name));
+    TRY(pipelines_pause(context, call->ident.name));
     return show(call, context, call->ident.name);
 }
 
-status manage__pipeline_resume(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_resume(struct manage_call *call, struct pipelines_context *context)
 {
     TRY(check_stored(call, context));
-    TRY(streams_resume(context, call->ident.name, call->body));
+    TRY(pipelines_resume(context, call->ident.name, call->body));
     return show(call, context, call->ident.name);
 }
 
-status manage__pipeline_rewind(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_rewind(struct manage_call *call, struct pipelines_context *context)
 {
     context->check = check_rollback;
     context->self = call;
-    TRY(streams_rewind(context, call->ident.name, call->body));
+    TRY(pipelines_rewind(context, call->ident.name, call->body));
     return show(call, context, call->ident.name);
 }
 
-status manage__pipeline_replay(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_replay(struct manage_call *call, struct pipelines_context *context)
 {
     TRY(check_stored(call, context));
-    TRY(streams_replay(context, call->ident.name));
+    TRY(pipelines_replay(context, call->ident.name));
     return show(call, context, call->ident.name);
 }
 
-status manage__pipeline_report(struct manage_call *call, struct streams_context *context)
+status manage__pipeline_report(struct manage_call *call, struct pipelines_context *context)
 {
-    struct streams_pipeline pipeline;
+    struct pipelines_row pipeline;
     struct json_writer w;
     bool wants = json_bool_or(call->body, "wants-definition", false);
     json_writer_init(&w, &call->answer);
     jw_object(&w);
-    TRY(streams_report(context, call->ident.name, call->body, &w, &pipeline));
+    TRY(pipelines_report(context, call->ident.name, call->body, &w, &pipeline));
     if (wants)
         TRY(write_definition(call, context, &pipeline, &w));
     jw_end(&w);

@@ -27,7 +27,7 @@ static status apply(struct command *command, struct command_context *context)
     if (route->change_jobs != NULL)
         return route->change_jobs(call, &context->jobs);
     if (route->change_streams != NULL) {
-        struct streams_context streams = {.catalog = &context->catalog, .jobs = &context->jobs};
+        struct pipelines_context streams = {.catalog = &context->catalog, .jobs = &context->jobs};
         TRY(manage__warehouse(call, context->catalog.view, context->catalog.arena,
                               &streams.warehouse));
         return route->change_streams(call, &streams);

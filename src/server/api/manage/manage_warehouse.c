@@ -286,7 +286,7 @@ status manage__warehouse_change(struct manage_call *call, struct catalog_context
 }
 
 /* The rows of its pipelines go with all others, but their tasks would stay. */
-status manage__warehouse_drop(struct manage_call *call, struct streams_context *context)
+status manage__warehouse_drop(struct manage_call *call, struct pipelines_context *context)
 {
     bool has_ended = false;
     if (!call->force)
@@ -294,7 +294,7 @@ status manage__warehouse_drop(struct manage_call *call, struct streams_context *
     call->clearing = has_ended ? context->warehouse.id : 0;
     if (has_ended)
         return OK;
-    TRY(streams_stop_all(context));
+    TRY(pipelines_stop_all(context));
     return catalog_warehouse_drop(context->catalog, context->warehouse.name, call->force);
 }
 

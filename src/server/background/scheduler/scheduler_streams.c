@@ -18,7 +18,7 @@ static const enum metric_id gauges[] = {
 
 struct seen {
     struct str name; /* "warehouse/pipeline" */
-    struct streams_counts counts;
+    struct pipelines_counts counts;
     uint64_t lag, age_ms, missing_changes, unfilled_tables;
     bool knows_lag;
     uint32_t state; /* a value of LABEL_PIPELINE_STATE */
@@ -78,21 +78,21 @@ static bool is_news(struct pass *pass, uint64_t time_ms)
 }
 
 static void log_differences(struct pass *pass, struct str name,
-                            const struct streams_pipeline *pipeline)
+                            const struct pipelines_row *pipeline)
 {
     if (pipeline->reasons.count > 0 && is_news(pass, pipeline->rejection_ms))
         LOG(pass->scheduler->log, WARN, "pipeline.rejected", "a pipeline has rejected messages",
             TEXT("pipeline", name), U64("rejected", pipeline->counts.rejected),
             U64("missing_changes", pipeline->missing_changes),
             TEXT("mostly", pipeline->reasons.items[0].text));
-    if (streams_tables_to_check(pipeline) > 0 && is_news(pass, pipeline->unfilled_ms))
+    if (pipelines_tables_to_check(pipeline) > 0 && is_news(pass, pipeline->unfilled_ms))
         LOG(pass->scheduler->log, WARN, "pipeline.unfilled",
             "a table of a pipeline may differ from its source in some columns",
-            TEXT("pipeline", name), U64("tables", streams_tables_to_check(pipeline)));
+            TEXT("pipeline", name), U64("tables", pipelines_tables_to_check(pipeline)));
 }
 
-static void log_trouble(struct pass *pass, struct str name, const struct streams_pipeline *pipeline,
-                        const struct streams_health *health)
+static void log_trouble(struct pass *pass, struct str name, const struct pipelines_row *pipeline,
+                        const struct pipelines_health *health)
 {
     struct scheduler *scheduler = pass->scheduler;
     struct str why = STR("");
@@ -102,7 +102,7 @@ static void log_trouble(struct pass *pass, struct str name, const struct streams
         return;
     for (size_t i = 0; i < pipeline->slots.count && why.size == 0; i++)
         why = pipeline->slots.items[i].problem;
-    if (pipeline->question != STREAMS_NO_QUESTION)
+    if (pipeline->question != PIPELINES_NO_QUESTION)
         LOG(scheduler->log, WARN, "pipeline.blocked",
             "a pipeline waits for an answer: see `tarn pipeline get`", TEXT("pipeline", name),
             TEXT("why", pipeline->question_text));
@@ -112,12 +112,12 @@ static void log_trouble(struct pass *pass, struct str name, const struct streams
 }
 
 static void raise_conditions(struct pass *pass, struct str name,
-                             const struct streams_pipeline *pipeline,
-                             const struct streams_health *health)
+                             const struct pipelines_row *pipeline,
+                             const struct pipelines_health *health)
 {
     struct log *log = pass->scheduler->log;
     struct condition_note note = {.kind = CONDITION_PIPELINE, .subject = name};
-    if (health->state == STREAMS_BLOCKED) {
+    if (health->state == PIPELINES_BLOCKED) {
         note.summary =
             arena_printf(pass->arena, "the pipeline %.*s waits for an answer", STR_ARG(name));
         note.lasted_ms = pass->now_ms - u64_min(pass->now_ms, pipeline->trouble_ms);
@@ -125,20 +125,20 @@ static void raise_conditions(struct pass *pass, struct str name,
     } else if (health->problem.size > 0) {
         condition_raise(log, note, "%.*s", STR_ARG(health->problem));
     }
-    if (pipeline->missing_changes > 0 || streams_tables_to_check(pipeline) > 0)
+    if (pipeline->missing_changes > 0 || pipelines_tables_to_check(pipeline) > 0)
         condition_raise(log, (struct condition_note){.kind = CONDITION_DIFFERS, .subject = name},
                         "rejected changes that the tables lack: %" PRIu64
                         "\ntables that need a check: %" PRIu64,
-                        pipeline->missing_changes, streams_tables_to_check(pipeline));
+                        pipeline->missing_changes, pipelines_tables_to_check(pipeline));
 }
 
-static status look_at(struct pass *pass, struct streams_context *context, struct str name)
+static status look_at(struct pass *pass, struct pipelines_context *context, struct str name)
 {
-    enum { STALLED = STREAMS_BLOCKED + 1 };
-    struct streams_pipeline pipeline;
-    struct streams_health health;
-    TRY(streams_get(context, name, &pipeline));
-    TRY(streams_health(context, &pipeline, pass->now_ms, &health));
+    enum { STALLED = PIPELINES_BLOCKED + 1 };
+    struct pipelines_row pipeline;
+    struct pipelines_health health;
+    TRY(pipelines_get(context, name, &pipeline));
+    TRY(pipelines_health(context, &pipeline, pass->now_ms, &health));
     TRY(TEXT_PRINTF(pass->arena, name, context->catalog->diag, "%.*s/%.*s",
                     STR_ARG(context->warehouse.name), STR_ARG(name)));
     pass->seen[pass->count++] =
@@ -147,7 +147,7 @@ static status look_at(struct pass *pass, struct streams_context *context, struct
                       .lag = health.lag,
                       .knows_lag = health.knows_lag,
                       .missing_changes = pipeline.missing_changes,
-                      .unfilled_tables = streams_tables_to_check(&pipeline),
+                      .unfilled_tables = pipelines_tables_to_check(&pipeline),
                       .age_ms = pass->now_ms - u64_min(pass->now_ms, pipeline.last_commit_ms),
                       .state = health.problem.size > 0 ? STALLED : (uint32_t)health.state};
     log_trouble(pass, name, &pipeline, &health);
@@ -161,10 +161,10 @@ static status look_in(struct pass *pass, struct kv_reader *view,
 {
     struct catalog_context catalog = {.view = view, .arena = pass->arena, .diag = diag};
     struct jobs_context jobs = {.view = view, .diag = diag};
-    struct streams_context context = {&catalog, &jobs, *warehouse};
+    struct pipelines_context context = {&catalog, &jobs, *warehouse};
     struct str *names;
     size_t count;
-    TRY(streams_list(&context, &names, &count));
+    TRY(pipelines_list(&context, &names, &count));
     for (size_t i = 0; i < count && pass->count < PIPELINES_MAX; i++) {
         struct arena arena;
         arena_init(&arena, allocator_heap(), PIPELINE_ARENA_BYTES);

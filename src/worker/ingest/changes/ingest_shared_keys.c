@@ -20,7 +20,7 @@
 enum {
     KEYS_MAX = 32,      /* beyond this, one hash stands for all keys of a transaction */
     ORIGINS_MAX = 4096, /* of one partition */
-    NAME_SIZE = sizeof STREAMS_SHARED_KEYS + 16,
+    NAME_SIZE = sizeof PIPELINES_SHARED_KEYS + 16,
 };
 #define ANY_KEY STR("")
 
@@ -109,7 +109,7 @@ static struct stored read_property(const struct ingest_sink *sink, uint64_t orig
 {
     struct stored stored = {.transaction = 0};
     struct str transaction;
-    (void)snprintf(stored.name, sizeof stored.name, STREAMS_SHARED_KEYS "%016" PRIx64, origin);
+    (void)snprintf(stored.name, sizeof stored.name, PIPELINES_SHARED_KEYS "%016" PRIx64, origin);
     stored.hashes = table_property(sink->table.metadata, stored.name);
     if (str_split(&stored.hashes, ':', &transaction))
         (void)str_to_u64(transaction, &stored.transaction);

@@ -14,7 +14,7 @@
 static void name_column(struct ingest_columns *columns, struct str name)
 {
     if (columns->has_rows)
-        streams_names_add(&columns->unfilled, name);
+        pipelines_names_add(&columns->unfilled, name);
 }
 
 void ingest__doubt(struct ingest_sink *sink, const char *why)
@@ -23,10 +23,10 @@ void ingest__doubt(struct ingest_sink *sink, const char *why)
     struct str name;
     for (struct json_iter iter = json_iter(sink->key); json_next(&iter, NULL, &column);)
         if (json_as_str(column, &name))
-            streams_names_add(&sink->columns.unfilled, name);
+            pipelines_names_add(&sink->columns.unfilled, name);
     if (sink->key == NULL)
-        streams_names_add(&sink->columns.unfilled, STR("*"));
-    streams_whys_add(&sink->columns.why, str_from(why));
+        pipelines_names_add(&sink->columns.unfilled, STR("*"));
+    pipelines_whys_add(&sink->columns.why, str_from(why));
 }
 
 /* --- snapshots of the source --- */

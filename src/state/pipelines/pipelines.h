@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * streams.h - pipelines as pure functions over the replicated state.
+ * pipelines.h - pipelines as pure functions over the replicated state.
  *
  * A pipeline moves the messages of topics into tables. Its offsets are rows beside those of
  * the tables, and all functions write to the caller's batch. So the log entry that makes a snapshot
@@ -12,25 +12,25 @@
 #include "state/pipelines/definition.h"
 
 /* Begins the table properties in which a pipeline keeps keys that two source rows share. */
-#define STREAMS_SHARED_KEYS "tarn.shared-keys."
-#define STREAMS_KIND "ingest" /* of a pipeline's tasks, which wait in JOBS_STREAMS_QUEUE */
+#define PIPELINES_SHARED_KEYS "tarn.shared-keys."
+#define PIPELINES_KIND "ingest" /* of a pipeline's tasks, which wait in JOBS_STREAMS_QUEUE */
 
 enum {
-    STREAMS_PIPELINES_MAX = 1000, /* of a warehouse */
-    STREAMS_MARK_MAX = 64,
-    STREAMS_POSITION_MAX = 64,
-    STREAMS_TEXT_MAX = 500, /* of a problem or a question; longer ones are cut */
-    STREAMS_REASONS_MAX = 4,
+    PIPELINES_COUNT_MAX = 1000, /* of a warehouse */
+    PIPELINES_MARK_MAX = 64,
+    PIPELINES_POSITION_MAX = 64,
+    PIPELINES_TEXT_MAX = 500, /* of a problem or a question; longer ones are cut */
+    PIPELINES_REASONS_MAX = 4,
     /* The history of a pipeline has at most so many commits, and so many bytes. */
-    STREAMS_HISTORY_MAX = 4096,
-    STREAMS_HISTORY_BYTES_MAX = 4 << 20,
+    PIPELINES_HISTORY_MAX = 4096,
+    PIPELINES_HISTORY_BYTES_MAX = 4 << 20,
     /* Offsets that stand for one that the next report tells. */
-    STREAMS_EARLIEST = -2,
-    STREAMS_LATEST = -1
+    PIPELINES_EARLIEST = -2,
+    PIPELINES_LATEST = -1
 };
 
 /* Both contexts have the same batch, memory and diag. For a read they have no batch. */
-struct streams_context {
+struct pipelines_context {
     struct catalog_context *catalog;
     struct jobs_context *jobs;
     struct catalog_warehouse warehouse;
@@ -41,49 +41,49 @@ struct streams_context {
 };
 
 /* Why a pipeline is blocked. Rows have the names of these. */
-enum streams_question {
-    STREAMS_NO_QUESTION,
-    STREAMS_TRUNCATED,
-    STREAMS_TOPIC_CHANGED,
-    STREAMS_CLUSTER_CHANGED,
-    STREAMS_TABLE_CHANGED,
+enum pipelines_question {
+    PIPELINES_NO_QUESTION,
+    PIPELINES_TRUNCATED,
+    PIPELINES_TOPIC_CHANGED,
+    PIPELINES_CLUSTER_CHANGED,
+    PIPELINES_TABLE_CHANGED,
     /* These need CLUSTER_VERSION_0_3_3. */
-    STREAMS_DELETES_MISSED,
-    STREAMS_KEY_CHANGED,
-    STREAMS_REJECTED
+    PIPELINES_DELETES_MISSED,
+    PIPELINES_KEY_CHANGED,
+    PIPELINES_REJECTED
 };
 
 /* A slot is the place of one task. Each partition belongs to one slot. */
-struct streams_slots {
-    struct streams_slot {
+struct pipelines_slots {
+    struct pipelines_slot {
         uint64_t task;
         struct str problem;
     } items[PIPELINE_TASKS_MAX];
     size_t count; /* 0 while the pipeline is paused or blocked */
 };
 
-struct streams_counts {
+struct pipelines_counts {
     uint64_t commits, messages, rows, rejected, bytes;
 };
 
 /* The commonest reasons of rejections, the commonest first. */
-struct streams_reasons {
-    struct streams_reason {
+struct pipelines_reasons {
+    struct pipelines_reason {
         uint32_t kind; /* the same for texts that differ only in the values that they quote */
         uint32_t count;
         struct str text; /* the last one */
-    } items[STREAMS_REASONS_MAX];
+    } items[PIPELINES_REASONS_MAX];
     size_t count;
 };
 /* Keeps the reason's text. */
-void streams_reasons_add(struct streams_reasons *reasons, struct streams_reason reason);
+void pipelines_reasons_add(struct pipelines_reasons *reasons, struct pipelines_reason reason);
 /* Adds a name to a list as "a, b", unless it is there or the list is full. */
-void streams_names_add(struct buf *list, struct str name);
+void pipelines_names_add(struct buf *list, struct str name);
 /* The same for the reasons why a table may differ from its source. `whys` may be such a list. */
-void streams_whys_add(struct buf *list, struct str whys);
+void pipelines_whys_add(struct buf *list, struct str whys);
 
 /* Texts are in the arena. */
-struct streams_pipeline {
+struct pipelines_row {
     struct str name;
     uint64_t id;
     const struct json *json; /* the definition without its secrets */
@@ -91,16 +91,16 @@ struct streams_pipeline {
     struct str secrets;      /* sealed; empty: none */
     struct jobs_owner owner; /* its tasks have the same */
 
-    struct streams_slots slots;
+    struct pipelines_slots slots;
     bool is_paused;
-    uint64_t question; /* enum streams_question */
+    uint64_t question; /* enum pipelines_question */
     struct str question_topic, question_text;
     int64_t question_offset; /* of the message that would be rejected */
     uint64_t trouble_ms;     /* when it last got a question or a problem */
     struct str cluster_id;
     uint64_t partition_count, table_count;
-    struct streams_counts counts;
-    struct streams_reasons reasons;
+    struct pipelines_counts counts;
+    struct pipelines_reasons reasons;
     uint64_t rejection_ms;    /* when a rejection was last worth a line in the log */
     uint64_t missing_changes; /* rejected ones that no later change has made good */
     uint64_t unfilled_tables; /* those with columns whose values earlier rows may lack */
@@ -115,13 +115,13 @@ struct streams_pipeline {
 };
 
 /* How many tables may differ from their source. A doubt counts for all of them. */
-uint64_t streams_tables_to_check(const struct streams_pipeline *pipeline);
+uint64_t pipelines_tables_to_check(const struct pipelines_row *pipeline);
 
-struct streams_partition {
+struct pipelines_partition {
     struct str topic;
     uint32_t partition;
     uint32_t slot;
-    int64_t next; /* the first offset that no table has; or STREAMS_EARLIEST, STREAMS_LATEST */
+    int64_t next; /* the first offset that no table has; or PIPELINES_EARLIEST, PIPELINES_LATEST */
     int64_t end;  /* of the partition, as last reported */
     /* Pulsar has no offsets. There `next` counts messages, `end` is an estimate, and this is the
      * place of the next message, as pipeline_position_read takes it. */
@@ -143,73 +143,76 @@ struct streams_partition {
 /* --- for people (pipeline.c, rewind.c). NOT_FOUND: there is no such pipeline. --- */
 
 /* Also makes the namespace. `secrets` are sealed; those in `definition` are not stored. */
-status streams_create(struct streams_context *context, const struct json *definition,
-                      struct str secrets);
+status pipelines_create(struct pipelines_context *context, const struct json *definition,
+                        struct str secrets);
 /* Keeps the offsets, and starts the tasks anew. `secrets` NULL: the stored ones stay. */
-status streams_replace(struct streams_context *context, struct str name,
-                       const struct json *definition, const struct str *secrets);
+status pipelines_replace(struct pipelines_context *context, struct str name,
+                         const struct json *definition, const struct str *secrets);
 /* INVALID: with this definition the stored secrets could reach another server. */
-status streams_check_receivers(struct streams_context *context, struct str name,
-                               const struct json *definition);
-status streams_delete(struct streams_context *context, struct str name);
+status pipelines_check_receivers(struct pipelines_context *context, struct str name,
+                                 const struct json *definition);
+status pipelines_delete(struct pipelines_context *context, struct str name);
 /* Cancels the tasks of all pipelines of a warehouse that is dropped. */
-status streams_stop_all(struct streams_context *context);
-status streams_pause(struct streams_context *context, struct str name);
+status pipelines_stop_all(struct pipelines_context *context);
+status pipelines_pause(struct pipelines_context *context, struct str name);
 /* `request` may be NULL, unless the pipeline has a question. */
-status streams_resume(struct streams_context *context, struct str name, const struct json *request);
-status streams_replay(struct streams_context *context, struct str name);
+status pipelines_resume(struct pipelines_context *context, struct str name,
+                        const struct json *request);
+status pipelines_replay(struct pipelines_context *context, struct str name);
 /* Undoes commits, in tables and offsets. COMMIT_FAILED: the message says why it cannot. */
-status streams_rewind(struct streams_context *context, struct str name, const struct json *request);
+status pipelines_rewind(struct pipelines_context *context, struct str name,
+                        const struct json *request);
 
 /* --- reading (rows.c, show.c) --- */
 
-status streams_get(struct streams_context *context, struct str name, struct streams_pipeline *out);
+status pipelines_get(struct pipelines_context *context, struct str name, struct pipelines_row *out);
 /* The names of all pipelines in their order, in the arena. */
-status streams_list(struct streams_context *context, struct str **out, size_t *out_count);
+status pipelines_list(struct pipelines_context *context, struct str **out, size_t *out_count);
 /* Ordered by topic and number, in the arena. */
-status streams_partitions(struct streams_context *context, const struct streams_pipeline *pipeline,
-                          struct streams_partition **out, size_t *out_count);
-enum streams_state { STREAMS_RUNNING, STREAMS_PAUSED, STREAMS_BLOCKED };
-struct streams_health {
-    enum streams_state state;
+status pipelines_partitions(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            struct pipelines_partition **out, size_t *out_count);
+enum pipelines_state { PIPELINES_RUNNING, PIPELINES_PAUSED, PIPELINES_BLOCKED };
+struct pipelines_health {
+    enum pipelines_state state;
     struct str problem;  /* why a running pipeline is stalled; empty: it does not */
     uint64_t problem_ms; /* when a problem that no worker has reported is worth a line in the log */
     uint64_t lag;        /* messages, as last reported */
     bool knows_lag;      /* workers watch the ends of all partitions */
     uint64_t bytes_per_s, messages_per_s;
 };
-status streams_health(struct streams_context *context, const struct streams_pipeline *pipeline,
-                      uint64_t now_ms, struct streams_health *out);
+status pipelines_health(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                        uint64_t now_ms, struct pipelines_health *out);
 /* Writes the pipeline for people: never with its secrets. Before its first commit it has warnings
  * about its tables. */
-status streams_show(struct streams_context *context, struct str name, uint64_t now_ms,
-                    struct json_writer *w);
+status pipelines_show(struct pipelines_context *context, struct str name, uint64_t now_ms,
+                      struct json_writer *w);
 
 /* --- for workers (report.c, commit.c) --- */
 
 /* Takes a report, and writes the members of its answer into an open object, all but "definition".
  * Writes no row if the report has no news. FENCED. */
-status streams_report(struct streams_context *context, struct str name, const struct json *report,
-                      struct json_writer *w, struct streams_pipeline *out);
+status pipelines_report(struct pipelines_context *context, struct str name,
+                        const struct json *report, struct json_writer *w,
+                        struct pipelines_row *out);
 
 /* A request with the fence of a pipeline's task. */
-struct streams_writer {
-    struct streams_context context;
-    struct streams_pipeline pipeline;
+struct pipelines_writer {
+    struct pipelines_context context;
+    struct pipelines_row pipeline;
     uint64_t task, fence;
     bool has_blocked; /* the request has failed, but the batch has a question that must be kept */
 };
 /* Finds the pipeline of a task, whether its fence holds or not. *out is NULL for other tasks. */
-status streams_writer_of(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t task,
-                         uint64_t fence, struct streams_writer **out);
+status pipelines_writer_of(struct catalog_context *catalog, struct jobs_context *jobs,
+                           uint64_t task, uint64_t fence, struct pipelines_writer **out);
 /* Whether this is one of the pipeline's tables. */
-bool streams_writer_has_table(const struct streams_writer *writer, struct str warehouse,
-                              const struct catalog_ident *table);
+bool pipelines_writer_has_table(const struct pipelines_writer *writer, struct str warehouse,
+                                const struct catalog_ident *table);
 /* Whether the request is a commit that moves offsets. */
-bool streams_is_commit(const struct catalog_request *request);
+bool pipelines_is_commit(const struct catalog_request *request);
 /*
  * As catalog_mutate. Only the pipeline's tables can be made and changed (DENIED), and the offsets
  * move with them (FENCED). After a failure the batch has only what must be kept.
  */
-status streams_mutate(struct streams_writer *writer, const struct catalog_request *request,
-                      struct catalog_response *out);
+status pipelines_mutate(struct pipelines_writer *writer, const struct catalog_request *request,
+                        struct catalog_response *out);
