@@ -166,14 +166,14 @@ static void report(struct bench *bench)
         print_lines(bench);
         return;
     }
-    table_init(&table, bench->cli, titles, 5);
+    print_table_init(&table, bench->cli, titles, 5);
     for (struct bench_value *value = bench->first; value != NULL; value = value->next) {
         const struct str cells[5] = {value->case_name, str_from(value->metric),
                                      number_text(bench, median(value->values, value->count)),
                                      str_from(value->unit), bench_text(bench, "%zu", value->count)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    (void)table_print(&table);
+    (void)print_table_end(&table);
 }
 
 /* --- samples --- */

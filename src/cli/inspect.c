@@ -139,7 +139,7 @@ static status visit_entry(void *context, const struct wal_record *entry, struct 
                                  writes,
                                  arena_printf(arena, "%zu", entry->payload.size),
                                  trace};
-    table_row(&list->table, cells);
+    print_table_row(&list->table, cells);
     return OK;
 }
 
@@ -169,13 +169,13 @@ static status show_log(struct inspect *inspect, uint64_t limit, struct diag *dia
     TRY(wal_open(inspect->env, inspect->wal, &options, diag, &wal));
     struct wal_state state = wal_state(wal);
     uint64_t from = state.last_index >= limit ? state.last_index - limit + 1 : 1;
-    table_init(&list.table, inspect->cli, titles, COUNTOF(titles));
+    print_table_init(&list.table, inspect->cli, titles, COUNTOF(titles));
     status read = wal_read(wal, from, visit_entry, &list, diag);
     if (is_ok(read) && inspect->cli->format == CLI_TABLE)
         print_log_state(inspect->cli, inspect, wal);
     wal_close(wal);
     TRY(read);
-    (void)table_print(&list.table);
+    (void)print_table_end(&list.table);
     return OK;
 }
 
@@ -222,7 +222,7 @@ static void snapshot_row(struct inspect *inspect, struct print_table *table,
     } else {
         cells[5] = arena_copy(arena, str_from(diag_message(&diag, opened.code)));
     }
-    table_row(table, cells);
+    print_table_row(table, cells);
 }
 
 int cli_inspect_snapshot(struct cli *cli)
@@ -238,9 +238,9 @@ int cli_inspect_snapshot(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     status listed = snapshot_list(inspect.env, cli->arena, inspect.snapshots, &diag, &refs, &count);
-    table_init(&table, cli, titles, 6);
+    print_table_init(&table, cli, titles, 6);
     for (size_t i = 0; is_ok(listed) && i < count; i++)
         snapshot_row(&inspect, &table, &refs[i]);
     inspect_close(&inspect);
-    return is_ok(listed) ? table_print(&table) : print_status(cli, listed, &diag, NULL);
+    return is_ok(listed) ? print_table_end(&table) : print_status(cli, listed, &diag, NULL);
 }

@@ -10,7 +10,7 @@ int cli_inspect_metrics(struct cli *cli)
     static const char *const titles[] = {"name", "kind", "labels", "help"};
     struct metric_description row;
     struct print_table table;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (size_t i = 0; metric_describe(i, &row); i++) {
         struct buf labels;
         buf_init(&labels, cli->arena, 1024);
@@ -20,7 +20,7 @@ int cli_inspect_metrics(struct cli *cli)
         const struct str cells[] = {str_from(row.name), str_from(row.kind),
                                     labels.size == 0 ? STR("") : buf_view(&labels),
                                     str_from(row.help)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }

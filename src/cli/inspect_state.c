@@ -65,7 +65,7 @@ static int print_counts(struct cli *cli, const struct kv_meta *meta, const struc
 {
     static const char *const titles[] = {"kind", "#rows", "#key-bytes", "#value-bytes", "meaning"};
     struct print_table table;
-    table_init(&table, cli, titles, 5);
+    print_table_init(&table, cli, titles, 5);
     if (cli->format == CLI_TABLE)
         fprintf(cli->out,
                 "applied %" PRIu64 " (term %" PRIu64 "), %" PRIu64 " rows, digest %016" PRIx64
@@ -78,9 +78,9 @@ static int print_counts(struct cli *cli, const struct kv_meta *meta, const struc
             str_from(kind->kind), arena_printf(cli->arena, "%" PRIu64, kind->rows),
             arena_printf(cli->arena, "%" PRIu64, kind->key_bytes),
             arena_printf(cli->arena, "%" PRIu64, kind->value_bytes), str_from(kind->text)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 /* --- one table --- */

@@ -150,8 +150,8 @@ size_t print_width(struct str text)
     return width;
 }
 
-void table_init(struct print_table *table, struct cli *cli, const char *const *titles,
-                size_t columns)
+void print_table_init(struct print_table *table, struct cli *cli, const char *const *titles,
+                      size_t columns)
 {
     ASSERT(columns <= TABLE_COLUMNS_MAX);
     *table = (struct print_table){.cli = cli, .columns = columns};
@@ -161,7 +161,7 @@ void table_init(struct print_table *table, struct cli *cli, const char *const *t
     }
 }
 
-void table_row(struct print_table *table, const struct str *cells)
+void print_table_row(struct print_table *table, const struct str *cells)
 {
     if (!arena_grow(table->cli->arena, (void *)&table->cells, table->columns * sizeof *cells,
                     table->rows, &table->capacity)) {
@@ -237,7 +237,7 @@ static void write_rows(struct print_table *table, struct json_writer *w)
     jw_end(w);
 }
 
-int table_print(struct print_table *table)
+int print_table_end(struct print_table *table)
 {
     struct cli *cli = table->cli;
     struct buf buf;

@@ -42,12 +42,12 @@ struct print_table {
     bool out_of_memory;
 };
 /* Titles are "name" or "#name" for a column of numbers; JSON uses them as keys. */
-void table_init(struct print_table *table, struct cli *cli, const char *const *titles,
-                size_t columns);
-/* Cells are borrowed until table_print. */
-void table_row(struct print_table *table, const struct str *cells);
+void print_table_init(struct print_table *table, struct cli *cli, const char *const *titles,
+                      size_t columns);
+/* Cells are borrowed until print_table_end. */
+void print_table_row(struct print_table *table, const struct str *cells);
 /* In the format that was asked for: an aligned table, or an array of objects. */
-int table_print(struct print_table *table);
+int print_table_end(struct print_table *table);
 
 /* Prints finished JSON, indented by two, and a newline. */
 void print_json(struct cli *cli, struct str json);

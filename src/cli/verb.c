@@ -151,13 +151,13 @@ int verb_print_properties(struct cli *cli, const struct json *properties)
     struct json_iter iter = json_iter(properties);
     struct str cells[2];
     const struct json *value;
-    table_init(&table, cli, titles, 2);
+    print_table_init(&table, cli, titles, 2);
     while (json_next(&iter, &cells[0], &value)) {
         cells[1] = STR("");
         (void)json_as_str(value, &cells[1]);
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 status verb_write_assignments(struct json_writer *w, const char *const *words, size_t count,
@@ -185,7 +185,7 @@ static int list_item(void *context, const struct json *item)
     struct listing *listing = context;
     struct str cell =
         client_name_text(listing->client, json_get(item, "namespace"), json_text(item, "name"));
-    table_row(&listing->table, &cell);
+    print_table_row(&listing->table, &cell);
     return CLI_OK;
 }
 
@@ -200,7 +200,7 @@ int verb_list(struct cli *cli, const char *kind)
     if (exit_code != CLI_OK)
         return exit_code;
     listing.client = &client;
-    table_init(&listing.table, cli, titles, 1);
+    print_table_init(&listing.table, cli, titles, 1);
     /* Some servers answer an empty list for a namespace that does not exist. */
     struct str path = client_namespace_path(&client, &name, name.count);
     exit_code = client_call(&client, "GET", path, STR(""), &reply);
@@ -210,7 +210,7 @@ int verb_list(struct cli *cli, const char *kind)
         exit_code = client_list(&client, client_listing_path(&client, &name, kind), "identifiers",
                                 list_item, &listing);
     client_close(&client);
-    return exit_code == CLI_OK ? table_print(&listing.table) : exit_code;
+    return exit_code == CLI_OK ? print_table_end(&listing.table) : exit_code;
 }
 
 /* A new name without a namespace stays in the old one. */

@@ -232,7 +232,7 @@ int statement_print_all(struct cli *cli, const struct json *array)
     struct diag diag = {.count = 0};
     struct print_table table;
     const struct json *item;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &item)) {
         struct statement statement;
         status result = statement_read(cli->arena, item, &diag, &statement);
@@ -242,7 +242,7 @@ int statement_print_all(struct cli *cli, const struct json *array)
                                     statement_privileges_text(cli->arena, statement.privileges),
                                     scope_text(cli->arena, statement.on),
                                     statement_flags(cli->arena, &statement)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }

@@ -11,11 +11,11 @@ int cli_access_operations(struct cli *cli)
     struct print_table table;
     size_t count = 0;
     const struct access_rule *rules = access_rules(&count);
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (size_t i = 0; i < count; i++) {
         const struct str cells[] = {str_from(rules[i].name), str_from(rules[i].object_text),
                                     str_from(rules[i].needs_text)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }

@@ -17,7 +17,7 @@ int cli_profile_ls(struct cli *cli)
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
     const struct profile *current = profiles_find(&profiles, profiles.current);
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (size_t i = 0; i < profiles.count; i++) {
         const struct profile *profile = &profiles.all[i];
         const struct str cells[] = {str_from(profile->name),
@@ -26,9 +26,9 @@ int cli_profile_ls(struct cli *cli)
                                     print_redacted(cli, str_from(profile->admin_uri)),
                                     str_from(profile->warehouse),
                                     str_from(profile->user)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 static status use(void *context, struct profiles *profiles, struct diag *diag)

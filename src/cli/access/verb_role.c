@@ -27,13 +27,13 @@ int cli_role_ls(struct cli *cli)
         print_json_value(cli, roles);
         return CLI_OK;
     }
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(roles); json_next(&iter, NULL, &role);) {
         const struct str cells[] = {json_text(role, "name"),
                                     reply_list(cli->arena, role, "members")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_role_create(struct cli *cli)

@@ -20,13 +20,13 @@ int cli_tenant_ls(struct cli *cli)
         print_json_value(cli, tenants);
         return CLI_OK;
     }
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(tenants); json_next(&iter, NULL, &tenant);) {
         const struct str cells[] = {json_text(tenant, "name"),
                                     reply_list(cli->arena, tenant, "warehouses")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 /* `tenant` or `warehouse` may be NULL. */

@@ -61,14 +61,14 @@ int cli_token_ls(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     struct json_iter iter = json_iter(json_get(reply.json, "tokens"));
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &token)) {
         struct str cells[COUNTOF(titles)] = {{NULL, 0}};
         for (size_t i = 0; i < COUNTOF(titles); i++)
             (void)json_as_str(json_get(token, titles[i]), &cells[i]);
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 static int look(struct cli *cli, const char *id)

@@ -65,7 +65,7 @@ static void add_row(struct print_table *table, struct str name, const struct jso
                            : cost_bytes(cli, json_get(sums, "holders"), holders[i]);
     cells[COUNTOF(cells) - 1] = json_text(
         json_get(sums, "basis"), str_is(json_text(sums, "type"), "nodes") ? "nodes" : "storage");
-    table_row(table, cells);
+    print_table_row(table, cells);
 }
 
 static int print_groups(struct cli *cli, const struct json *report)
@@ -75,7 +75,7 @@ static int print_groups(struct cli *cli, const struct json *report)
     const struct json *others = json_get(report, "others");
     const struct json *group;
     struct print_table table;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(json_get(report, "groups"));
          json_next(&iter, NULL, &group);)
         add_row(&table, name_of(cli, group), group);
@@ -85,7 +85,7 @@ static int print_groups(struct cli *cli, const struct json *report)
                 others);
     if (table.rows != 1)
         add_row(&table, STR("(total)"), json_get(report, "total"));
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 static int print_days(struct cli *cli, const struct json *report)
@@ -93,12 +93,13 @@ static int print_days(struct cli *cli, const struct json *report)
     static const char *const titles[] = {"day", "#cost", "#storage", "#bytes"};
     const struct json *day;
     struct print_table table;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(json_get(report, "days")); json_next(&iter, NULL, &day);)
-        table_row(&table, (const struct str[]){json_text(day, "day"), cost_money(cli, day, "cost"),
-                                               cost_money(cli, day, "storage"),
-                                               cost_bytes(cli, day, "bytes")});
-    return table_print(&table);
+        print_table_row(&table,
+                        (const struct str[]){json_text(day, "day"), cost_money(cli, day, "cost"),
+                                             cost_money(cli, day, "storage"),
+                                             cost_bytes(cli, day, "bytes")});
+    return print_table_end(&table);
 }
 
 static void print_saved(struct cli *cli, const struct json *report)

@@ -60,16 +60,16 @@ static void tell(struct cli *cli, const struct bundle *bundle, const char *path,
 {
     static const char *const titles[] = {"node", "state", "#records", "source", "note"};
     struct print_table table;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (size_t i = 0; i < bundle->count; i++) {
         const struct bundle_node *node = &bundle->nodes[i];
         const struct str cells[] = {
             node->name, str_from(bundle_state_name(node->state)),
             arena_printf(cli->arena, "%zu", node->records.count), node->source,
             node->problem.size == 0 && node->is_cut ? STR("cut to the size limit") : node->problem};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    (void)table_print(&table);
+    (void)print_table_end(&table);
     fprintf(cli->out, "wrote %s (%zu KiB); `tarn debug analyze %s` names the faults in it\n", path,
             (bytes + 1023) / 1024, path);
 }

@@ -58,7 +58,7 @@ static void print_rows(const struct import_run *run)
     static const char *const titles[] = {"outcome", "kind", "name", "reason or metadata file"};
     const struct import_plan *plan = run->plan;
     struct print_table table;
-    table_init(&table, run->cli, titles, 4);
+    print_table_init(&table, run->cli, titles, 4);
     for (size_t i = 0; i < plan->count; i++) {
         const struct import_item *item = &plan->items[i];
         bool is_bad = item->outcome == IMPORT_FAILED || item->outcome == IMPORT_DIFFERENT ||
@@ -68,10 +68,10 @@ static void print_rows(const struct import_run *run)
         const struct str cells[4] = {str_from(outcome_names[item->outcome]),
                                      str_from(kind_of(item)), item->target,
                                      item->reason.size > 0 ? item->reason : item->location};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
     if (table.rows > 0)
-        (void)table_print(&table);
+        (void)print_table_end(&table);
 }
 
 static void print_text_report(const struct import_run *run, const char *verb, const size_t *counts)

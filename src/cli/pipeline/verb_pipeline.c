@@ -257,16 +257,16 @@ int cli_pipeline_ls(struct cli *cli)
         print_json_value(cli, all);
         return CLI_OK;
     }
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(all); json_next(&iter, NULL, &item);) {
         const struct json *definition = json_get(item, "definition");
         const struct str cells[] = {json_text(item, "name"),       state_of(item),
                                     source_of(cli, definition),    table_of(cli, definition),
                                     number(cli, item, "rows"),     lag_of(cli, item, item),
                                     number(cli, item, "rejected"), last_commit(cli, item)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    exit_code = table_print(&table);
+    exit_code = print_table_end(&table);
     (void)fflush(cli->out);
     for (struct json_iter iter = json_iter(all); json_next(&iter, NULL, &item);)
         explain(cli, cli->err, item);
@@ -338,7 +338,7 @@ static int print_lag(struct cli *cli, const struct json *pipeline)
                                          "#lag",  "#messages/s", "#bytes/s", "#behind"};
     struct print_table table;
     const struct json *item;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(json_get(pipeline, "partitions"));
          json_next(&iter, NULL, &item);) {
         bool is_known = json_get(item, "behind-ms") != NULL;
@@ -352,9 +352,9 @@ static int print_lag(struct cli *cli, const struct json *pipeline)
                                     is_known ? duration(cli, json_u64_or(item, "behind-ms", 0))
                                              : STR("?")};
         if (!json_bool_or(item, "dormant", false))
-            table_row(&table, cells);
+            print_table_row(&table, cells);
     }
-    int exit_code = table_print(&table);
+    int exit_code = print_table_end(&table);
     fprintf(cli->out, "in all: lag %.*s, %" PRIu64 " messages/s, last commit %.*s\n",
             STR_ARG(lag_of(cli, pipeline, pipeline)), json_u64_or(pipeline, "messages-per-s", 0),
             STR_ARG(last_commit(cli, pipeline)));

@@ -15,16 +15,16 @@ static int print_borrowers(struct cli *cli, const struct json *borrowers)
         print_json_value(cli, borrowers);
         return CLI_OK;
     }
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &each)) {
         struct str name = json_text(each, "table");
         const struct str cells[] = {json_text(each, "id"), name.size > 0 ? name : STR("(hidden)"),
                                     json_text(each, "format"),
                                     json_bool_or(each, "revoked", false) ? STR("revoked")
                                                                          : STR("kept")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 static int change(struct cli *cli, struct str path, const char *id, bool revokes)

@@ -90,7 +90,7 @@ static int print_members(struct cli *cli, const struct json *group)
     struct json_iter iter = json_iter(json_get(group, "members"));
     const struct json *member;
     struct print_table table;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &member)) {
         const char *trouble = trouble_of(member);
         bool up = json_bool_or(member, "connected", false);
@@ -110,9 +110,9 @@ static int print_members(struct cli *cli, const struct json *group)
                                     number_cell(cli->arena, member, "silent-ms"),
                                     version_cell(cli->arena, member),
                                     json_text(member, "release")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 /* Why no writes are possible. A voter with a full disk is up, but refuses them. */
@@ -361,7 +361,7 @@ int cli_cluster_critical(struct cli *cli)
         return exit_code;
     struct json_iter iter = json_iter(json_get(group, "members"));
     int64_t tolerance = tolerance_of(group);
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &member)) {
         const char *trouble = trouble_of(member);
         bool votes = str_is(json_text(member, "role"), "voter");
@@ -373,9 +373,9 @@ int cli_cluster_critical(struct cli *cli)
         const struct str cells[] = {json_text(member, "name"), json_text(member, "node-id"),
                                     trouble == NULL ? STR("losing it stops writes")
                                                     : str_from(trouble)};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    exit_code = table_print(&table);
+    exit_code = print_table_end(&table);
     client_close(&client);
     return exit_code;
 }

@@ -19,13 +19,13 @@ int cli_config_show(struct cli *cli)
     if (!is_ok(loaded))
         return print_status(cli, loaded, &diag, NULL);
     bool origin = args_has(cli->args, "origin");
-    table_init(&table, cli, titles, origin ? 3 : 2);
+    print_table_init(&table, cli, titles, origin ? 3 : 2);
     for (size_t i = 0; flag_of_setting(i) != NULL; i++) {
         settings_value_text(settings, i, value);
         const struct str cells[3] = {str_from(flag_of_setting(i)->name),
                                      arena_copy(cli->arena, print_redacted(cli, str_from(value))),
                                      str_from(settings->origins[i])};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }

@@ -46,7 +46,7 @@ static void found(struct doctor *doctor, enum grade grade, const char *check, st
     static const char *const names[] = {"PASS", "WARN", "FAIL"};
     const struct str cells[4] = {str_from(names[grade]), str_from(check), seen,
                                  str_from(grade == PASS ? "" : fix)};
-    table_row(&doctor->table, cells);
+    print_table_row(&doctor->table, cells);
     doctor->failed += grade == FAIL_ ? 1 : 0;
     doctor->warned += grade == WARN ? 1 : 0;
 }
@@ -475,7 +475,7 @@ static int examine(struct doctor *doctor)
     check_engine(doctor);
     check_pulsar(doctor);
     check_clock(doctor);
-    (void)table_print(&doctor->table);
+    (void)print_table_end(&doctor->table);
     return doctor->failed > 0 ? CLI_FAILURE : CLI_OK;
 }
 
@@ -489,6 +489,6 @@ int cli_doctor(struct cli *cli)
     status loaded = settings_load(cli, &diag, doctor.settings);
     if (!is_ok(loaded))
         return print_status(cli, loaded, &diag, NULL);
-    table_init(&doctor.table, cli, titles, 4);
+    print_table_init(&doctor.table, cli, titles, 4);
     return examine(&doctor);
 }

@@ -301,7 +301,7 @@ static int restored_row(void *context, const struct json *each)
     struct print_table *table = context;
     const struct str cells[] = {json_text(each, "path"), json_text(each, "by"),
                                 time_text(table->cli, each, "restored-ms")};
-    table_row(table, cells);
+    print_table_row(table, cells);
     return CLI_OK;
 }
 
@@ -316,10 +316,10 @@ int cli_files_ls(struct cli *cli)
         exit_code = client_open_management(cli, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     exit_code =
         client_list(&client, arena_printf(cli->arena, "/warehouse/%s/files/restored", warehouse),
                     "paths", restored_row, &table);
     client_close(&client);
-    return exit_code == CLI_OK ? table_print(&table) : exit_code;
+    return exit_code == CLI_OK ? print_table_end(&table) : exit_code;
 }

@@ -60,7 +60,7 @@ static void offer(struct find *find, const char *kind, const struct json *levels
         return;
     }
     const struct str cells[2] = {str_from(kind), full};
-    table_row(&find->table, cells);
+    print_table_row(&find->table, cells);
 }
 
 static int visit_object(void *context, const struct json *item)
@@ -121,10 +121,10 @@ int cli_find(struct cli *cli)
     find.client = &client;
     find.is_glob = strpbrk(pattern, "*?") != NULL;
     find.pattern = lowered(cli->arena, str_from(pattern));
-    table_init(&find.table, cli, titles, 2);
+    print_table_init(&find.table, cli, titles, 2);
     list_namespaces(&find, &root);
     client_close(&client);
-    exit_code = table_print(&find.table);
+    exit_code = print_table_end(&find.table);
     if (find.truncated)
         fprintf(cli->err, "more was found than --limit allows\n");
     if (exit_code != CLI_OK)

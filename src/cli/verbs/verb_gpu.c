@@ -138,14 +138,14 @@ static int print_rules(struct cli *cli, const struct json *advice)
     static const char *const titles[] = {"rule", "#files", "found"};
     const struct json *rule;
     struct print_table table;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     for (struct json_iter iter = json_iter(json_get(advice, "rules"));
          json_next(&iter, NULL, &rule);)
-        table_row(&table, (const struct str[]){
-                              json_text(rule, "wanted"),
-                              arena_printf(cli->arena, "%" PRIu64, json_u64_or(rule, "files", 0)),
-                              json_text(rule, "found")});
-    return table_print(&table);
+        print_table_row(&table, (const struct str[]){json_text(rule, "wanted"),
+                                                     arena_printf(cli->arena, "%" PRIu64,
+                                                                  json_u64_or(rule, "files", 0)),
+                                                     json_text(rule, "found")});
+    return print_table_end(&table);
 }
 
 static void print_rewrite(struct cli *cli, const struct json *advice)

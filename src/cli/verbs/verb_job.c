@@ -72,10 +72,10 @@ static int print_list(struct cli *cli, struct str path, const char *member,
     int exit_code = client_open_management(cli, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    table_init(&list.table, cli, titles, columns);
+    print_table_init(&list.table, cli, titles, columns);
     exit_code = client_list(&client, path, member, row, &list);
     client_close(&client);
-    return exit_code == CLI_OK ? table_print(&list.table) : exit_code;
+    return exit_code == CLI_OK ? print_table_end(&list.table) : exit_code;
 }
 
 static int job_row(void *context, const struct json *job)
@@ -87,7 +87,7 @@ static int job_row(void *context, const struct json *job)
     const struct str cells[] = {json_text(job, "name"), json_text(job, "kind"),
                                 json_text(job, "schedule"), paused ? STR("paused") : next,
                                 number_text(list->cli, job, "last-task")};
-    table_row(&list->table, cells);
+    print_table_row(&list->table, cells);
     return CLI_OK;
 }
 
@@ -109,7 +109,7 @@ static int task_row(void *context, const struct json *task)
                                 json_text(task, "worker"),
                                 json_text(task, "error"),
                                 json_text(task, "waiting")};
-    table_row(&list->table, cells);
+    print_table_row(&list->table, cells);
     return CLI_OK;
 }
 
@@ -141,7 +141,7 @@ static int worker_row(void *context, const struct json *worker)
                                 time_text(list->cli, worker, "lease-until-ms"),
                                 number_text(list->cli, used, "gpu"),
                                 number_text(list->cli, capacity, "gpu")};
-    table_row(&list->table, cells);
+    print_table_row(&list->table, cells);
     return CLI_OK;
 }
 

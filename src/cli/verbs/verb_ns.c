@@ -19,7 +19,7 @@ static int list_one(void *context, const struct json *levels)
 {
     struct ns_list *list = context;
     struct str cell = client_name_text(list->client, levels, STR(""));
-    table_row(list->table, &cell);
+    print_table_row(list->table, &cell);
     struct name name = client_levels(levels);
     return list->recursive ? list_below(list, &name) : CLI_OK;
 }
@@ -45,10 +45,10 @@ int cli_ns_ls(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     struct ns_list list = {&client, &table, args_has(cli->args, "recursive")};
-    table_init(&table, cli, titles, 1);
+    print_table_init(&table, cli, titles, 1);
     exit_code = list_below(&list, &name);
     client_close(&client);
-    return exit_code == CLI_OK ? table_print(&table) : exit_code;
+    return exit_code == CLI_OK ? print_table_end(&table) : exit_code;
 }
 
 int cli_ns_get(struct cli *cli)

@@ -160,7 +160,7 @@ static int print_rows(struct survey *survey, size_t count)
                                          "#bytes",        "#rows",         "#small-files",
                                          "#delete-files", "#deleted-rows", "#surplus-files"};
     struct print_table table;
-    table_init(&table, survey->cli, titles, COUNTOF(titles));
+    print_table_init(&table, survey->cli, titles, COUNTOF(titles));
     for (size_t i = 0; i < count; i++) {
         const struct partition_health *own = &survey->health.items[i];
         const uint64_t numbers[] = {(uint64_t)own->partition->spec->id,
@@ -178,9 +178,9 @@ static int print_rows(struct survey *survey, size_t count)
         cells[0] = name.size > 0 ? buf_view(&name) : STR("(none)");
         for (size_t j = 0; j < COUNTOF(numbers); j++)
             cells[j + 1] = arena_printf(&survey->arena, "%" PRIu64, numbers[j]);
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_table_partitions(struct cli *cli)

@@ -71,13 +71,13 @@ int cli_policy_ls(struct cli *cli)
             STR(""), &reply);
     if (exit_code != CLI_OK)
         return exit_code;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     struct json_iter iter = json_iter(json_get(reply.json, "identifiers"));
     while (json_next(&iter, NULL, &item)) {
         const struct str cells[] = {json_text(item, "name")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_policy_get(struct cli *cli)

@@ -29,20 +29,20 @@ static int print_rows(struct cli *cli, const struct json *rows)
          !is_wide && json_next(&iter, &key, &value);)
         if ((titles[at++] = arena_copy(cli->arena, key).data) == NULL)
             return print_problem(cli, CLI_FAILURE, "memory is exhausted", NULL, NULL);
-    table_init(&table, cli, titles, is_wide ? 2 : columns);
+    print_table_init(&table, cli, titles, is_wide ? 2 : columns);
     for (struct json_iter each = json_iter(rows); json_next(&each, NULL, &row);) {
         at = 0;
         for (struct json_iter iter = json_iter(row); json_next(&iter, &key, &value);) {
             struct str text = STR("null");
             (void)json_as_str(value, &text);
             if (is_wide)
-                table_row(&table, (const struct str[]){key, text});
+                print_table_row(&table, (const struct str[]){key, text});
             else
                 cells[at++] = text;
         }
-        table_row(&table, is_wide ? (const struct str[]){STR(""), STR("")} : cells);
+        print_table_row(&table, is_wide ? (const struct str[]){STR(""), STR("")} : cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 static status read_rows(struct cli *cli, struct diag *diag, const struct json **out)

@@ -82,9 +82,9 @@ static int print_snapshot(struct cli *cli, const char *dir, const struct snapsho
         arena_printf(arena, "%" PRIu64, bytes_of(snapshot)),
         arena_printf(arena, "%016" PRIx64 "%016" PRIx64, meta->digest.high, meta->digest.low),
         str_from(checksums)};
-    table_init(&table, cli, titles, COUNTOF(cells));
-    table_row(&table, cells);
-    return table_print(&table);
+    print_table_init(&table, cli, titles, COUNTOF(cells));
+    print_table_row(&table, cells);
+    return print_table_end(&table);
 }
 
 int cli_snapshot_inspect(struct cli *cli)

@@ -81,7 +81,7 @@ static void fact(struct print_table *table, const char *label, struct str value)
 {
     const struct str cells[2] = {str_from(label), value};
     if (value.data != NULL)
-        table_row(table, cells);
+        print_table_row(table, cells);
 }
 
 static const struct json *element_with(const struct json *array, const char *key, int64_t wanted)
@@ -145,7 +145,7 @@ int cli_table_get(struct cli *cli)
         print_json_value(cli, result);
         return CLI_OK;
     }
-    table_init(&table, cli, titles, 2);
+    print_table_init(&table, cli, titles, 2);
     fact(&table, "uuid", text_of(metadata, "table-uuid"));
     fact(&table, "format version", number_text(cli, json_get(metadata, "format-version")));
     fact(&table, "location", text_of(metadata, "location"));
@@ -156,7 +156,7 @@ int cli_table_get(struct cli *cli)
     fact(&table, "sequence number", number_text(cli, json_get(metadata, "last-sequence-number")));
     snapshot_facts(cli, &table, metadata);
     property_facts(cli, &table, metadata);
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 /* A nested type as its JSON, a primitive one as its name. */
@@ -186,16 +186,16 @@ void verb_print_columns(struct cli *cli, const struct json *schema)
     struct print_table table;
     struct json_iter iter = json_iter(json_get(schema, "fields"));
     const struct json *field;
-    table_init(&table, cli, titles, 5);
+    print_table_init(&table, cli, titles, 5);
     while (json_next(&iter, NULL, &field)) {
         bool required = json_bool_or(field, "required", false);
         const struct str cells[5] = {number_text(cli, json_get(field, "id")),
                                      text_of(field, "name"),
                                      type_text(cli, json_get(field, "type")),
                                      required ? STR("yes") : STR("no"), text_of(field, "doc")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    (void)table_print(&table);
+    (void)print_table_end(&table);
 }
 
 static struct str column_name(const struct json *schema, const struct json *source)
@@ -271,7 +271,7 @@ int cli_table_history(struct cli *cli)
     struct json_iter iter = json_iter(snapshots);
     for (size_t i = 0; newest_last != NULL && json_next(&iter, NULL, &newest_last[i]);)
         i++;
-    table_init(&table, cli, titles, 7);
+    print_table_init(&table, cli, titles, 7);
     for (size_t i = count; newest_last != NULL && i > 0 && table.rows < limit; i--) {
         const struct json *snapshot = newest_last[i - 1];
         const struct json *summary = json_get(snapshot, "summary");
@@ -282,9 +282,9 @@ int cli_table_history(struct cli *cli)
                                      text_of(summary, "operation"),
                                      text_of(summary, "total-records"),
                                      text_of(summary, "added-records")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_table_refs(struct cli *cli)
@@ -299,14 +299,14 @@ int cli_table_refs(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     struct json_iter iter = json_iter(json_get(metadata, "refs"));
-    table_init(&table, cli, titles, 4);
+    print_table_init(&table, cli, titles, 4);
     while (json_next(&iter, &cells[0], &ref)) {
         cells[1] = text_of(ref, "type");
         cells[2] = number_text(cli, json_get(ref, "snapshot-id"));
         cells[3] = number_text(cli, json_get(ref, "max-ref-age-ms"));
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 /* --- properties --- */

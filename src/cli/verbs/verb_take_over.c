@@ -108,7 +108,7 @@ static int print_findings(const struct take_over *self)
 {
     static const char *const titles[] = {"table", "finding", "metadata-file"};
     struct print_table table;
-    table_init(&table, self->cli, titles, COUNTOF(titles));
+    print_table_init(&table, self->cli, titles, COUNTOF(titles));
     for (size_t i = 0; i < BUF_COUNT(self->found, struct found); i++) {
         const struct found *found = &BUF_ITEMS(self->found, struct found)[i];
         const struct str cells[] = {found->name,
@@ -116,14 +116,14 @@ static int print_findings(const struct take_over *self)
                                     : found->continues     ? STR("newer commits")
                                                            : STR("diverged"),
                                     found->newer};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
     for (size_t i = 0; i < BUF_COUNT(self->purged, struct str); i++) {
         const struct str cells[] = {BUF_ITEMS(self->purged, struct str)[i], STR("will be purged"),
                                     STR("")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table.rows > 0 || self->cli->format != CLI_TABLE ? table_print(&table) : CLI_OK;
+    return table.rows > 0 || self->cli->format != CLI_TABLE ? print_table_end(&table) : CLI_OK;
 }
 
 /* --- deciding --- */

@@ -62,14 +62,14 @@ static void warehouse_row(struct print_table *table, const struct json *warehous
         json_text(warehouse, "name"),      json_text(warehouse, "location"),
         json_text(warehouse, "publish"),   undrop_text(table->cli, warehouse),
         yes_or_no(warehouse, "protected"), yes_or_no(warehouse, "has-secret")};
-    table_row(table, cells);
+    print_table_row(table, cells);
 }
 
 static void warehouse_table(struct cli *cli, struct print_table *table)
 {
     static const char *const titles[] = {"name",   "location",  "publish",
                                          "undrop", "protected", "secret"};
-    table_init(table, cli, titles, COUNTOF(titles));
+    print_table_init(table, cli, titles, COUNTOF(titles));
 }
 
 int cli_warehouse_list(struct cli *cli)
@@ -88,7 +88,7 @@ int cli_warehouse_list(struct cli *cli)
     warehouse_table(cli, &table);
     while (json_next(&iter, NULL, &warehouse))
         warehouse_row(&table, warehouse);
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_warehouse_show(struct cli *cli)
@@ -113,7 +113,7 @@ int cli_warehouse_purges(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     struct json_iter iter = json_iter(json_get(reply.json, "purges"));
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &purge)) {
         uint64_t position = json_u64_or(purge, "position", 0);
         uint64_t removed = json_u64_or(purge, "removed-files", 0);
@@ -123,9 +123,9 @@ int cli_warehouse_purges(struct cli *cli)
                                     arena_printf(cli->arena, "%llu", (unsigned long long)position),
                                     arena_printf(cli->arena, "%llu", (unsigned long long)removed),
                                     yes_or_no(purge, "has-left-files")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 /* --- making and changing --- */
@@ -308,13 +308,13 @@ int cli_warehouse_validate(struct cli *cli)
         return valid ? CLI_OK : CLI_FAILURE;
     }
     struct json_iter iter = json_iter(json_get(reply.json, "checks"));
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &check)) {
         const struct str cells[] = {json_text(check, "name"), json_text(check, "status"),
                                     json_text(check, "detail")};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    exit_code = table_print(&table);
+    exit_code = print_table_end(&table);
     return exit_code == CLI_OK && !valid ? CLI_FAILURE : exit_code;
 }
 
@@ -337,7 +337,7 @@ static int dropped_row(void *context, const struct json *dropped)
                                 json_text(dropped, "deleted-at"),
                                 json_text(dropped, "expiration-date"),
                                 yes_or_no(dropped, "purge")};
-    table_row(&list->table, cells);
+    print_table_row(&list->table, cells);
     return CLI_OK;
 }
 
@@ -352,10 +352,10 @@ int cli_undrop_list(struct cli *cli)
         exit_code = client_open_management(cli, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    table_init(&list.table, cli, titles, COUNTOF(titles));
+    print_table_init(&list.table, cli, titles, COUNTOF(titles));
     exit_code = client_list(&client, path, "tabulars", dropped_row, &list);
     client_close(&client);
-    return exit_code == CLI_OK ? table_print(&list.table) : exit_code;
+    return exit_code == CLI_OK ? print_table_end(&list.table) : exit_code;
 }
 
 static void write_target(struct json_writer *w, const char *id, const struct name *name)

@@ -69,16 +69,16 @@ int cli_webhook_list(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     struct json_iter iter = json_iter(json_get(reply.json, "webhooks"));
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &hook)) {
         struct str error = json_text(hook, "error");
         const struct str cells[] = {
             json_text(hook, "name"), json_text(hook, "url"), json_text(hook, "status"),
             arena_printf(cli->arena, "%" PRIu64, json_u64_or(hook, "delivered", 0)), error};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
         explain(cli, error);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_webhook_show(struct cli *cli)

@@ -8,7 +8,7 @@
  */
 #include "table/iceberg/replace.h"
 #include "worker/ingest/ingest_internal.h"
-#include "worker/ingest/table_rows.h"
+#include "worker/ingest/live_files.h"
 
 static status take_row(void *context, const struct engine_row *row, struct diag *diag)
 {
@@ -24,7 +24,7 @@ static status take_row(void *context, const struct engine_row *row, struct diag 
     return OK;
 }
 
-static status replay_files(struct ingest *ingest, struct table_rows *rows,
+static status replay_files(struct ingest *ingest, struct live_files *rows,
                            const struct table_list *list, struct arena *arena, struct diag *diag)
 {
     struct replace_file *taken = ARENA_ARRAY(arena, struct replace_file, list->file_count + 1);
@@ -45,7 +45,7 @@ static status replay_files(struct ingest *ingest, struct table_rows *rows,
         TRY(ingest__sink(ingest, ingest->definition.rejected_table, diag, &rejected));
         read.files = &list->files[i];
         ingest->replay.is_running = true;
-        TRY(table_rows_visit(rows, &read, diag));
+        TRY(live_files_visit(rows, &read, diag));
         ingest->replay = (struct ingest_replay){
             .files = &taken[from], .file_count = i + 1 - from, .is_running = true};
         ingest__weigh(ingest);
@@ -57,7 +57,7 @@ static status replay_files(struct ingest *ingest, struct table_rows *rows,
     return OK;
 }
 
-static status replay_table(struct ingest *ingest, struct table_rows *rows, struct arena *arena,
+static status replay_table(struct ingest *ingest, struct live_files *rows, struct arena *arena,
                            struct remote_table *table, struct diag *diag)
 {
     const struct ingest_sink rejected = {.name = ingest->definition.rejected_table};
@@ -67,7 +67,7 @@ static status replay_table(struct ingest *ingest, struct table_rows *rows, struc
         diag_reset(diag);
     } else {
         TRY(loaded);
-        TRY(table_rows_list(rows, table, diag, &list));
+        TRY(live_files_list(rows, table, diag, &list));
         TRY(replay_files(ingest, rows, &list, arena, diag));
     }
     ingest->replay.ends = ingest->replay_wanted;
@@ -77,13 +77,13 @@ static status replay_table(struct ingest *ingest, struct table_rows *rows, struc
 static status replay_by_files(struct ingest *ingest, struct diag *diag)
 {
     struct remote_table table = {.store = NULL};
-    struct table_rows *rows;
+    struct live_files *rows;
     struct arena arena;
-    TRY(table_rows_open(ingest->task, ingest->task->memory_bytes / 4, diag, &rows));
+    TRY(live_files_open(ingest->task, ingest->task->memory_bytes / 4, diag, &rows));
     arena_init(&arena, allocator_heap(), ingest->task->memory_bytes / 4);
     status result = replay_table(ingest, rows, &arena, &table, diag);
     ingest->replay = (struct ingest_replay){.files = NULL};
-    table_rows_close(rows);
+    live_files_close(rows);
     remote_table_close(&table);
     arena_deinit(&arena);
     return result;

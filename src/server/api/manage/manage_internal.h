@@ -218,7 +218,7 @@ status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
 status manage__say_all(struct jobs_context *context, const struct json *logs);
 /* Writes the log lines of a task as an answer. */
 status manage__write_said(struct jobs_context *context, uint64_t task, struct buf *out);
-/* manage_search.c */
+/* manage_unneeded.c */
 status manage__task_sources(struct manage_call *call, struct jobs_context *context);
 status manage__task_unneeded(struct manage_call *call, struct jobs_context *context);
 /* manage_webhook.c; {n} is in call->ident.name */

@@ -365,8 +365,8 @@ static status read_places(struct reading *r, struct diag *diag)
                                     .column_count = r->column_count,
                                     .take = take_row,
                                     .context = r};
-    status result = table_rows_visit(upsert_rows(r->sink->upsert), &read, diag);
-    table_rows_rest(upsert_rows(r->sink->upsert));
+    status result = live_files_visit(upsert_rows(r->sink->upsert), &read, diag);
+    live_files_rest(upsert_rows(r->sink->upsert));
     return result;
 }
 

@@ -198,8 +198,8 @@ static status visit_rows(void *context, struct ingest_sink *sink, const struct t
                                     .context = context};
     ((struct visiting *)context)->list = list;
     TRY(ingest__stored_fields(list->schema, diag, fields));
-    status result = table_rows_visit(upsert_rows(sink->upsert), &read, diag);
-    table_rows_rest(upsert_rows(sink->upsert));
+    status result = live_files_visit(upsert_rows(sink->upsert), &read, diag);
+    live_files_rest(upsert_rows(sink->upsert));
     return result;
 }
 

@@ -379,7 +379,7 @@ status upsert_follow(struct upsert *upsert, const struct remote_table *table, st
     return upsert__follow(&upsert->files, table, diag, out);
 }
 
-struct table_rows *upsert_rows(struct upsert *upsert)
+struct live_files *upsert_rows(struct upsert *upsert)
 {
     return upsert->files.rows;
 }

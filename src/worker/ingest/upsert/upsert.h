@@ -11,7 +11,7 @@
  * commit itself, or to forget what was not committed, the caller closes it.
  */
 #include "table/writer/rows.h"
-#include "worker/ingest/table_rows.h"
+#include "worker/ingest/live_files.h"
 
 struct upsert;
 /* `key` has the names of top-level columns and must outlive the result. The index lies in a folder
@@ -69,7 +69,7 @@ uint64_t upsert_deleted_print(const struct upsert *upsert);
 /* Brings the index up to the table, which must stay loaded for upsert_find and upsert_rows. */
 status upsert_follow(struct upsert *upsert, const struct remote_table *table, struct diag *diag,
                      struct table_list *out);
-struct table_rows *upsert_rows(struct upsert *upsert);
+struct live_files *upsert_rows(struct upsert *upsert);
 /* The live rows that have a key. After upsert_prepare: those of its snapshot. */
 uint64_t upsert_count(const struct upsert *upsert);
 /* Whether the changes since the last commit delete a row of the table. */

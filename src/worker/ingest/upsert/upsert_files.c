@@ -53,7 +53,7 @@ static status grow(struct upsert_files *files, struct diag *diag)
 status upsert__know(struct upsert_files *files, const struct data_file *file, struct diag *diag,
                     struct known_file **out)
 {
-    struct allocator *allocator = table_rows_allocator(files->rows);
+    struct allocator *allocator = live_files_allocator(files->rows);
     if (file->record_count > UINT32_MAX)
         return FAIL(diag, UNSUPPORTED, "cannot index %.*s, which has more than 2^32 rows",
                     STR_ARG(file->path));
@@ -79,7 +79,7 @@ status upsert__know(struct upsert_files *files, const struct data_file *file, st
 /* Forgets the files that are not listed. */
 static void sweep(struct upsert_files *files)
 {
-    struct allocator *allocator = table_rows_allocator(files->rows);
+    struct allocator *allocator = live_files_allocator(files->rows);
     size_t count = 0;
     for (size_t i = 0; i < files->count; i++) {
         struct known_file *known = files->known[i];
@@ -124,7 +124,7 @@ status upsert__files_open(struct upsert_files *files, struct worker_task *task,
     *files = (struct upsert_files){.task = task, .key = key};
     task->env->ops->random(task->env, &files->seed, sizeof files->seed);
     task->env->ops->random(task->env, &name, sizeof name);
-    TRY(table_rows_open(task, u64_max(memory_bytes, task->memory_bytes / 4), diag, &files->rows));
+    TRY(live_files_open(task, u64_max(memory_bytes, task->memory_bytes / 4), diag, &files->rows));
     TRY(grow(files, diag));
     arena_init(&arena, allocator_heap(), 1 << 20);
     const struct key_index_options options = {
@@ -148,7 +148,7 @@ void upsert__files_close(struct upsert_files *files)
         sweep(files);
     mem_free(files->known);
     key_index_close(files->index);
-    table_rows_close(files->rows);
+    live_files_close(files->rows);
 }
 
 /* --- following --- */
@@ -262,7 +262,7 @@ static status read_deletes_again(struct follow *follow, struct known_file *known
     positions_init(&now, arena);
     for (size_t i = 0; i < file->delete_count; i++)
         wanted[i] = (struct table_deleted){file->data, file->deletes[i], &now};
-    TRY(table_rows_read_deletes(follow->files->rows, wanted, file->delete_count, follow->diag));
+    TRY(live_files_read_deletes(follow->files->rows, wanted, file->delete_count, follow->diag));
     if (!positions_is_subset(&known->deleted, &now)) {
         known->listed = NULL;
         return OK;
@@ -306,7 +306,7 @@ static status read_new_deletes(struct follow *follow)
         }
     }
     TRY(buf_finish(&wanted, "the delete files of a table", follow->diag));
-    return table_rows_read_deletes(follow->files->rows, (void *)wanted.data,
+    return live_files_read_deletes(follow->files->rows, (void *)wanted.data,
                                    wanted.size / sizeof(struct table_deleted), follow->diag);
 }
 
@@ -397,7 +397,7 @@ static status read_keys(struct follow *follow, const struct remote_table *table)
     if (follow->rows_wanted >= LOG_ROWS_MIN)
         worker_task_log(task, LOG_INFO, "reading the keys of %" PRIu64 " rows in %zu files of %.*s",
                         follow->rows_wanted, count, STR_ARG(table->location));
-    TRY(table_rows_visit(follow->files->rows, &read, follow->diag));
+    TRY(live_files_visit(follow->files->rows, &read, follow->diag));
     worker_task_progress(task, "indexing keys", follow->rows_read, follow->rows_wanted, "rows");
     worker_task_log(task, LOG_INFO, "indexed %" PRIu64 " keys of %zu files in %" PRIu64 " ms",
                     follow->rows_read, count,
@@ -440,11 +440,11 @@ status upsert__follow(struct upsert_files *files, const struct remote_table *tab
     struct arena arena;
     struct follow follow = {
         .files = files, .table = table, .list = out, .arena = &arena, .diag = diag};
-    TRY(table_rows_list(files->rows, table, diag, out));
+    TRY(live_files_list(files->rows, table, diag, out));
     arena_init(&arena, allocator_heap(), files->task->memory_bytes);
     buf_init(&follow.key, &arena, KEY_BYTES_MAX);
     status result = follow_list(&follow, table);
     arena_deinit(&arena);
-    table_rows_rest(files->rows);
+    live_files_rest(files->rows);
     return result;
 }

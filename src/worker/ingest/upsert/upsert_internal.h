@@ -10,7 +10,7 @@
  * U3  Only an attempt to commit breaks that: it adds its rows to the sets, and the next attempt
  *     takes them out again before it uses the index.
  */
-#include "worker/ingest/table_rows.h"
+#include "worker/ingest/live_files.h"
 #include "worker/ingest/upsert/key_index.h"
 #include "worker/ingest/upsert/upsert.h"
 
@@ -34,7 +34,7 @@ struct upsert_files {
     struct upsert_hooks hooks;
     uint64_t seed;      /* of the keys' hashes: random, so that nobody can choose keys to collide */
     uint64_t key_print; /* changes when the values of the key's columns do */
-    struct table_rows *rows;
+    struct live_files *rows;
     struct key_index *index;
     struct known_file **known;
     size_t count, capacity;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_rows.c - lists a snapshot's files, and matches data files with their deletes.
+ * live_files.c - lists a snapshot's files, and matches data files with their deletes.
  */
 #include "io/net/parallel.h"
-#include "worker/ingest/table_rows_internal.h"
+#include "worker/ingest/live_files_internal.h"
 
 #include <stdlib.h>
 
@@ -26,7 +26,7 @@ static status exhausted(struct diag *diag)
 
 static void *take_memory(struct allocator *self, size_t size)
 {
-    struct table_rows *rows = CONTAINER_OF(self, struct table_rows, allocator);
+    struct live_files *rows = CONTAINER_OF(self, struct live_files, allocator);
     void *memory = size > rows->memory_bytes - rows->used_bytes ? NULL : mem_alloc(size);
     rows->used_bytes += memory == NULL ? 0 : size;
     return memory;
@@ -34,29 +34,29 @@ static void *take_memory(struct allocator *self, size_t size)
 
 static void give_memory(struct allocator *self, void *memory, size_t size)
 {
-    CONTAINER_OF(self, struct table_rows, allocator)->used_bytes -= memory == NULL ? 0 : size;
+    CONTAINER_OF(self, struct live_files, allocator)->used_bytes -= memory == NULL ? 0 : size;
     mem_free(memory);
 }
 
-status table_rows_open(struct worker_task *task, uint64_t memory_bytes, struct diag *diag,
-                       struct table_rows **out)
+status live_files_open(struct worker_task *task, uint64_t memory_bytes, struct diag *diag,
+                       struct live_files **out)
 {
-    struct table_rows *rows = mem_alloc(sizeof *rows);
+    struct live_files *rows = mem_alloc(sizeof *rows);
     if (rows == NULL)
         return FAIL(diag, NOMEM, "no memory to read a table");
-    *rows = (struct table_rows){
+    *rows = (struct live_files){
         .task = task, .allocator = {take_memory, give_memory}, .memory_bytes = memory_bytes};
     arena_init(&rows->arena, &rows->allocator, memory_bytes);
     *out = rows;
     return OK;
 }
 
-struct allocator *table_rows_allocator(struct table_rows *rows)
+struct allocator *live_files_allocator(struct live_files *rows)
 {
     return &rows->allocator;
 }
 
-void table_rows_rest(struct table_rows *rows)
+void live_files_rest(struct live_files *rows)
 {
     engine_close(rows->engine);
     rows->engine = NULL;
@@ -68,11 +68,11 @@ static void free_manifest(struct kept_manifest *manifest)
     mem_free(manifest);
 }
 
-void table_rows_close(struct table_rows *rows)
+void live_files_close(struct live_files *rows)
 {
     if (rows == NULL)
         return;
-    table_rows_rest(rows);
+    live_files_rest(rows);
     for (size_t i = 0; i < rows->kept_count; i++)
         free_manifest(rows->kept[i]);
     mem_free(rows->kept);
@@ -97,7 +97,7 @@ struct hash128 table_entry_id(const struct data_file *file)
 
 /* --- manifests --- */
 
-static status take_entry(const struct table_rows *rows, const struct scan_file *file,
+static status take_entry(const struct live_files *rows, const struct scan_file *file,
                          struct arena *arena, struct diag *diag, struct table_entry *out)
 {
     TRY(data_reader_copy(file->reader, &file->entry, arena, diag, &out->entry));
@@ -110,7 +110,7 @@ static status take_entry(const struct table_rows *rows, const struct scan_file *
     return OK;
 }
 
-static status read_entries(const struct table_rows *rows, struct scan_entries *entries,
+static status read_entries(const struct live_files *rows, struct scan_entries *entries,
                            const struct manifest_file *line, struct kept_manifest *manifest,
                            struct diag *diag)
 {
@@ -155,7 +155,7 @@ static status fetch_manifest(void *context, size_t index, struct diag *diag)
                                   &batch->bytes[index]);
 }
 
-static status parse_manifest(const struct table_rows *rows, struct batch *batch, size_t index,
+static status parse_manifest(const struct live_files *rows, struct batch *batch, size_t index,
                              struct diag *diag)
 {
     const struct manifest_file *line = batch->lines[index];
@@ -170,7 +170,7 @@ static status parse_manifest(const struct table_rows *rows, struct batch *batch,
     return result;
 }
 
-static status read_batch(struct table_rows *rows, struct batch *batch, struct diag *diag)
+static status read_batch(struct live_files *rows, struct batch *batch, struct diag *diag)
 {
     enum { THREADS_FROM = 5 }; /* a stream's own commit has fewer manifests */
     TRY(worker_task_check(rows->task, diag));
@@ -204,7 +204,7 @@ static uint64_t hash_types(const struct scan_specs *specs)
 }
 
 /* Finds or reads the manifest of each line. New ones are appended to those that are kept. */
-static status read_manifests(struct table_rows *rows, const struct manifest_file *lines,
+static status read_manifests(struct live_files *rows, const struct manifest_file *lines,
                              size_t count, struct kept_manifest **out, struct diag *diag)
 {
     struct batch batch = {.table = rows->table};
@@ -236,7 +236,7 @@ static status read_manifests(struct table_rows *rows, const struct manifest_file
 }
 
 /* Frees the manifests that the list did not name, or all of them. */
-static void forget_manifests(struct table_rows *rows, bool all)
+static void forget_manifests(struct live_files *rows, bool all)
 {
     size_t count = 0;
     for (size_t i = 0; i < rows->kept_count; i++) {
@@ -253,7 +253,7 @@ static void forget_manifests(struct table_rows *rows, bool all)
         qsort(rows->kept, count, sizeof *rows->kept, by_manifest_id);
 }
 
-static status list_manifests(struct table_rows *rows, struct diag *diag, struct table_list *out)
+static status list_manifests(struct live_files *rows, struct diag *diag, struct table_list *out)
 {
     struct remote_reader reader = remote_reader(rows->table);
     struct manifest_file *lines;
@@ -306,7 +306,7 @@ static int by_age(const void *left, const void *right)
     return str_cmp(a->file.path, b->file.path);
 }
 
-static status collect(struct table_rows *rows, const struct table_list *list, struct diag *diag,
+static status collect(struct live_files *rows, const struct table_list *list, struct diag *diag,
                       struct entries *data, struct scan_deletes *deletes)
 {
     size_t count = 1;
@@ -343,7 +343,7 @@ static bool take_delete(void *context, struct scan_delete *file)
     return true;
 }
 
-static status match(struct table_rows *rows, const struct scan_deletes *deletes, struct buf *found,
+static status match(struct live_files *rows, const struct scan_deletes *deletes, struct buf *found,
                     struct table_file *file, struct diag *diag)
 {
     const struct scan_subject data = {.path = file->data->entry.file.path,
@@ -358,7 +358,7 @@ static status match(struct table_rows *rows, const struct scan_deletes *deletes,
     return is_lost ? exhausted(diag) : OK;
 }
 
-static status list_files(struct table_rows *rows, struct diag *diag, struct table_list *out)
+static status list_files(struct live_files *rows, struct diag *diag, struct table_list *out)
 {
     struct entries data = {0};
     struct scan_deletes deletes = {.arena = &rows->arena};
@@ -379,7 +379,7 @@ static status list_files(struct table_rows *rows, struct diag *diag, struct tabl
     return OK;
 }
 
-status table_rows_list(struct table_rows *rows, const struct remote_table *table, struct diag *diag,
+status live_files_list(struct live_files *rows, const struct remote_table *table, struct diag *diag,
                        struct table_list *out)
 {
     struct table_list list = {.schema = table->metadata->schema};

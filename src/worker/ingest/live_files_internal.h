@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * table_rows_internal.h - what table_rows.c (manifests) and table_rows_read.c (files) share.
+ * live_files_internal.h - what live_files.c (manifests) and live_files_read.c (files) share.
  */
-#include "worker/ingest/table_rows.h"
+#include "worker/ingest/live_files.h"
 
 struct kept_manifest;
-struct table_rows {
+struct live_files {
     struct worker_task *task;
     struct allocator allocator;
     uint64_t used_bytes, memory_bytes; /* of the allocator */

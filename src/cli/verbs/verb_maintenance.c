@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_care.c - maintenance of tables by tasks: tarn table expire, orphans, rewrite-manifests,
- * advise.
+ * verb_maintenance.c - maintenance of tables by tasks: tarn table expire, orphans,
+ * rewrite-manifests, advise.
  */
 #include "base/timefmt.h"
 #include "cli/args.h"
@@ -226,16 +226,16 @@ static int print_advice(struct cli *cli, const struct json *advice)
     struct json_iter iter = json_iter(advice);
     struct print_table table;
     const struct json *item;
-    table_init(&table, cli, titles, COUNTOF(titles));
+    print_table_init(&table, cli, titles, COUNTOF(titles));
     while (json_next(&iter, NULL, &item)) {
         bool is_due = json_bool_or(item, "due", false);
         const struct str cells[] = {json_text(item, "kind"), is_due ? STR("yes") : STR("no"),
                                     arena_printf(cli->arena, "%.*s%.*s",
                                                  STR_ARG(json_text(item, "why")),
                                                  STR_ARG(worth_of(cli, item)))};
-        table_row(&table, cells);
+        print_table_row(&table, cells);
     }
-    return table_print(&table);
+    return print_table_end(&table);
 }
 
 int cli_table_advise(struct cli *cli)

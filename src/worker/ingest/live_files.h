@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * table_rows.h - the live data files of a table with their position deletes, and their live rows.
+ * live_files.h - the live data files of a table with their position deletes, and their live rows.
  *
- *     TRY(table_rows_open(task, memory_bytes, diag, &rows));
- *     TRY(table_rows_list(rows, &table, diag, &list));
+ *     TRY(live_files_open(task, memory_bytes, diag, &rows));
+ *     TRY(live_files_list(rows, &table, diag, &list));
  *     struct table_read read = {.files = list.files, .file_count = list.file_count, ...};
- *     TRY(table_rows_visit(rows, &read, diag));
- *     table_rows_close(rows);
+ *     TRY(live_files_visit(rows, &read, diag));
+ *     live_files_close(rows);
  *
  * Manifests are kept from one list to the next, so following a table costs only the new ones.
  */
@@ -43,21 +43,21 @@ struct table_list {
     size_t manifest_count;
 };
 
-struct table_rows;
+struct live_files;
 /* `memory_bytes` limits what is kept of manifests. */
-status table_rows_open(struct worker_task *task, uint64_t memory_bytes, struct diag *diag,
-                       struct table_rows **out);
-void table_rows_close(struct table_rows *rows); /* may be NULL */
-/* Takes from the same budget. Only for the task's thread; release all before table_rows_close. */
-struct allocator *table_rows_allocator(struct table_rows *rows);
+status live_files_open(struct worker_task *task, uint64_t memory_bytes, struct diag *diag,
+                       struct live_files **out);
+void live_files_close(struct live_files *rows); /* may be NULL */
+/* Takes from the same budget. Only for the task's thread; release all before live_files_close. */
+struct allocator *live_files_allocator(struct live_files *rows);
 /* Frees the data engine, which the functions below start when they need it. */
-void table_rows_rest(struct table_rows *rows);
+void live_files_rest(struct live_files *rows);
 
 /*
  * Lists the table's current snapshot. The result is valid until the next list. The functions below
  * use the table, which must stay loaded for them. UNSUPPORTED: the table has equality deletes.
  */
-status table_rows_list(struct table_rows *rows, const struct remote_table *table, struct diag *diag,
+status live_files_list(struct live_files *rows, const struct remote_table *table, struct diag *diag,
                        struct table_list *out);
 
 /* The rows of `data` that `deletes` names are to be added to `set`. */
@@ -66,7 +66,7 @@ struct table_deleted {
     struct positions *set;
 };
 /* Reads each delete file once, and reorders `wanted` for that. */
-status table_rows_read_deletes(struct table_rows *rows, struct table_deleted *wanted, size_t count,
+status live_files_read_deletes(struct live_files *rows, struct table_deleted *wanted, size_t count,
                                struct diag *diag);
 
 struct table_read {
@@ -80,7 +80,7 @@ struct table_read {
 };
 /* Copies a few files at a time to the scratch folder, and calls `take` for their live rows until it
  * fails. UNSUPPORTED: a file is no Parquet file. CANCELLED. */
-status table_rows_visit(struct table_rows *rows, const struct table_read *read, struct diag *diag);
+status live_files_visit(struct live_files *rows, const struct table_read *read, struct diag *diag);
 
 /* The `id` of the entry that this file has or will have. */
 struct hash128 table_entry_id(const struct data_file *file);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_rows_read.c - reads the delete files and the data files of a list; see table_rows.h.
+ * live_files_read.c - reads the delete files and the data files of a list; see live_files.h.
  *
  * The data engine reads local files. Each call copies them into a folder of its own, and removes
  * it afterwards.
  */
 #include "io/net/parallel.h"
-#include "worker/ingest/table_rows_internal.h"
+#include "worker/ingest/live_files_internal.h"
 #include "worker/run/scratch.h"
 
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 enum { GROUP_FILES = 64, GROUP_BYTES = 256 << 20, CHECK_ROWS = 1 << 16, TEXT_BYTES_MAX = 1 << 20 };
 
 /* Streaming a few columns takes little of the memory that the engine may use. */
-static status start_engine(struct table_rows *rows, struct arena *arena, struct diag *diag)
+static status start_engine(struct live_files *rows, struct arena *arena, struct diag *diag)
 {
     if (rows->engine != NULL)
         return OK;
@@ -42,13 +42,13 @@ static status remove_folder(const struct worker_task *task, const char *folder, 
     return is_ok(result) ? removed : result;
 }
 
-static uint64_t group_bytes(const struct table_rows *rows)
+static uint64_t group_bytes(const struct live_files *rows)
 {
     return u64_min(GROUP_BYTES, rows->task->scratch_bytes / 8);
 }
 
 /* Any thread. */
-static status fetch(const struct table_rows *rows, const struct data_file *file, const char *to,
+static status fetch(const struct live_files *rows, const struct data_file *file, const char *to,
                     struct diag *diag)
 {
     struct object_store *store = rows->table->store;
@@ -72,7 +72,7 @@ static status fetch(const struct table_rows *rows, const struct data_file *file,
 
 /* Files of position deletes that are read by one statement. */
 struct sink {
-    struct table_rows *rows;
+    struct live_files *rows;
     struct engine_input files[GROUP_FILES];
     const struct table_deleted *wanted[GROUP_FILES]; /* of each, sorted by the data files' paths */
     size_t wanted_counts[GROUP_FILES];
@@ -113,7 +113,7 @@ static status fetch_deletes(void *context, size_t index, struct diag *diag)
 
 static status read_positions(struct sink *sink, struct arena *arena, struct diag *diag)
 {
-    struct table_rows *rows = sink->rows;
+    struct live_files *rows = sink->rows;
     const char *folder;
     TRY(start_engine(rows, arena, diag));
     TRY(make_folder(rows->task, arena, diag, &folder));
@@ -127,7 +127,7 @@ static status read_positions(struct sink *sink, struct arena *arena, struct diag
     return remove_folder(rows->task, folder, result, diag);
 }
 
-static status read_vector(struct table_rows *rows, const struct table_deleted *wanted,
+static status read_vector(struct live_files *rows, const struct table_deleted *wanted,
                           struct arena *arena, struct diag *diag)
 {
     const struct data_file *file = &wanted->deletes->entry.file;
@@ -157,7 +157,7 @@ static int by_deletes(const void *left, const void *right)
     return by_path(&a->data->entry.file.path, b);
 }
 
-status table_rows_read_deletes(struct table_rows *rows, struct table_deleted *wanted, size_t count,
+status live_files_read_deletes(struct live_files *rows, struct table_deleted *wanted, size_t count,
                                struct diag *diag)
 {
     struct sink sink = {.rows = rows};
@@ -190,7 +190,7 @@ status table_rows_read_deletes(struct table_rows *rows, struct table_deleted *wa
 
 /* Files that are read by one statement. */
 struct group {
-    struct table_rows *rows;
+    struct live_files *rows;
     const struct table_read *read;
     size_t first, count;
     struct engine_input inputs[GROUP_FILES];
@@ -250,7 +250,7 @@ static status read_deleted(struct group *group, struct arena *arena, struct diag
         for (size_t j = 0; j < files[i].delete_count; j++)
             wanted[count++] = (struct table_deleted){files[i].data, files[i].deletes[j], &sets[i]};
     }
-    return table_rows_read_deletes(group->rows, wanted, count, diag);
+    return live_files_read_deletes(group->rows, wanted, count, diag);
 }
 
 static status fetch_input(void *context, size_t index, struct diag *diag)
@@ -274,7 +274,7 @@ static status read_group(struct group *group, const char *folder, struct arena *
                          struct diag *diag)
 {
     const struct table_read *read = group->read;
-    struct table_rows *rows = group->rows;
+    struct live_files *rows = group->rows;
     for (size_t i = 0; i < group->count; i++) {
         const struct positions *set =
             read->deleted == NULL ? NULL : read->deleted[group->first + i];
@@ -314,7 +314,7 @@ static size_t count_group(const struct group *group)
     return count;
 }
 
-status table_rows_visit(struct table_rows *rows, const struct table_read *read, struct diag *diag)
+status live_files_visit(struct live_files *rows, const struct table_read *read, struct diag *diag)
 {
     struct group group = {.rows = rows, .read = read};
     struct arena arena;
