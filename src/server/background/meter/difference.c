@@ -10,29 +10,30 @@
  */
 #include "server/background/meter/difference.h"
 
-#include "server/background/meter/ledger.h"
+#include "server/background/meter/file_set.h"
 
 #include <stdlib.h>
 
-static const struct hold live = {RANK_LIVE, 0}, history = {RANK_HISTORY, 0}, none = {RANK_NONE, 0};
+static const struct file_reason live = {RANK_LIVE, 0}, history = {RANK_HISTORY, 0},
+                                none = {RANK_NONE, 0};
 
-static void add_source(struct buf *sources, const struct member *member, struct hold before,
-                       struct hold after)
+static void add_source(struct buf *sources, const struct member *member, struct file_reason before,
+                       struct file_reason after)
 {
     const struct source source = {&member->snapshot, {before, after}};
     buf_append(sources, &source, sizeof(source));
 }
 
-static status compare(struct family *family, const struct buf *sources, struct ledger **out)
+static status compare(struct table_group *group, const struct buf *sources, struct file_set **out)
 {
-    *out = ARENA_NEW(family->arena, struct ledger);
+    *out = ARENA_NEW(group->arena, struct file_set);
     if (*out == NULL || sources->failed != STATUS_OK)
-        return FAIL(family->diag, NOMEM, "no memory for the snapshots of a table");
-    (*out)->family = family;
+        return FAIL(group->diag, NOMEM, "no memory for the snapshots of a table");
+    (*out)->group = group;
     (*out)->sources = BUF_ITEMS(*sources, struct source);
     (*out)->source_count = BUF_COUNT(*sources, struct source);
     (*out)->only_differences = true;
-    return ledger_run(*out);
+    return file_set_run(*out);
 }
 
 /* --- snapshots that go (D2) --- */
@@ -56,12 +57,13 @@ static struct link *find_link(struct link *links, size_t count, int64_t id)
 }
 
 /* Of all members, by their ids. */
-static status make_links(struct family *family, struct link **out, size_t *out_count)
+static status make_links(struct table_group *group, struct link **out, size_t *out_count)
 {
-    *out_count = BUF_COUNT(family->members, struct member);
-    TRY(ALLOCATE(family->arena, *out, *out_count + 1, family->diag));
+    *out_count = BUF_COUNT(group->members, struct member);
+    TRY(ALLOCATE(group->arena, *out, *out_count + 1, group->diag));
     for (size_t i = 0; i < *out_count; i++)
-        (*out)[i] = (struct link){family_member(family, i)->snapshot.id, family_member(family, i)};
+        (*out)[i] =
+            (struct link){table_group_member(group, i)->snapshot.id, table_group_member(group, i)};
     qsort(*out, *out_count, sizeof(**out), compare_links);
     return OK;
 }
@@ -71,12 +73,12 @@ static bool stays(const struct link *link)
     return link != NULL && !link->goes && link->member->hold.rank != RANK_GRAVE;
 }
 
-static status compare_gone(struct family *family, struct link *links, size_t count,
-                           struct ledger **out)
+static status compare_gone(struct table_group *group, struct link *links, size_t count,
+                           struct file_set **out)
 {
     uint64_t last_gone = 0;
     struct buf sources;
-    buf_init(&sources, family->arena, SIZE_MAX);
+    buf_init(&sources, group->arena, SIZE_MAX);
     for (struct link *link = links; link < links + count; link++) {
         struct link *parent = find_link(links, count, link->member->snapshot.parent);
         link->is_next_to_gap |= !stays(parent);
@@ -93,36 +95,36 @@ static status compare_gone(struct family *family, struct link *links, size_t cou
         if (link->goes)
             add_source(&sources, member, history,
                        member->hold.rank == RANK_GRAVE ? member->hold
-                                                       : (struct hold){RANK_GRAVE, 0});
-        else if (stays(link) && (link->is_next_to_gap || is_older_end || family->has_neighbours))
+                                                       : (struct file_reason){RANK_GRAVE, 0});
+        else if (stays(link) && (link->is_next_to_gap || is_older_end || group->has_shared_tables))
             add_source(&sources, member, history, history);
     }
-    return compare(family, &sources, out);
+    return compare(group, &sources, out);
 }
 
-status difference_of_expiry(struct family *family, const int64_t *snapshots, size_t count,
+status difference_of_expiry(struct table_group *group, const int64_t *snapshots, size_t count,
                             uint64_t *out_bytes)
 {
-    struct ledger *ledger;
+    struct file_set *file_set;
     struct link *links;
     size_t link_count;
-    TRY(make_links(family, &links, &link_count));
+    TRY(make_links(group, &links, &link_count));
     for (size_t i = 0; i < count; i++) {
         struct link *link = find_link(links, link_count, snapshots[i]);
         if (link != NULL)
             link->goes = true;
     }
-    TRY(compare_gone(family, links, link_count, &ledger));
-    if (ledger->is_unsure)
-        return FAIL(family->diag, INVALID, "a manifest of the table is missing or damaged");
-    *out_bytes = usage_of_holder(&ledger->tallies[AFTER].bytes, HOLDER_DROPPED);
+    TRY(compare_gone(group, links, link_count, &file_set));
+    if (file_set->is_unsure)
+        return FAIL(group->diag, INVALID, "a manifest of the table is missing or damaged");
+    *out_bytes = usage_of_holder(&file_set->tallies[AFTER].bytes, HOLDER_DROPPED);
     return OK;
 }
 
 /* --- following --- */
 
 struct follow {
-    struct family *family;
+    struct table_group *group;
     struct usage_numbers *numbers;
     size_t first_new;          /* among the members */
     const struct member *base; /* the current snapshot of the last measure; NULL: there was none */
@@ -147,13 +149,13 @@ static void change_holder(struct usage_bytes *bytes, enum usage_holder holder, u
     }
 }
 
-static void apply(struct follow *follow, const struct ledger *ledger)
+static void apply(struct follow *follow, const struct file_set *file_set)
 {
     struct usage_numbers *numbers = follow->numbers;
-    const struct tally *before = &ledger->tallies[BEFORE];
-    const struct tally *after = &ledger->tallies[AFTER];
+    const struct tally *before = &file_set->tallies[BEFORE];
+    const struct tally *after = &file_set->tallies[AFTER];
     follow->is_unsure |=
-        ledger->is_unsure || (ledger->has_beyond && follow->numbers->has_beyond == 0);
+        file_set->is_unsure || (file_set->has_beyond && follow->numbers->has_beyond == 0);
     for (int holder = 0; holder < HOLDERS; holder++)
         change_holder(&numbers->bytes, (enum usage_holder)holder,
                       before->bytes.of[holder][STORED_HOT], after->bytes.of[holder][STORED_HOT]);
@@ -180,25 +182,25 @@ static bool has_just_expired(const struct follow *follow, const struct member *m
 {
     return member->hold.rank == RANK_GRAVE &&
            share_of(follow->numbers,
-                    BUF_ITEMS(follow->family->graves, uint64_t)[member->hold.owner]) == NULL;
+                    BUF_ITEMS(follow->group->graves, uint64_t)[member->hold.owner]) == NULL;
 }
 
 /* Each snapshot of the last measure stays or has expired, and the new ones are a line from it. */
 static bool can_follow(struct follow *follow)
 {
-    const struct family *family = follow->family;
+    const struct table_group *group = follow->group;
     const struct usage_numbers *numbers = follow->numbers;
     int64_t head = (int64_t)numbers->current;
     size_t known = 0;
-    if (numbers->listed_ms == 0 || numbers->is_unsure != 0 || family->table.is_hive ||
-        family->has_neighbours || family->table.version < numbers->version ||
-        BUF_COUNT(family->graves, uint64_t) > USAGE_GRAVES_MAX ||
-        catalog_heads_hash(&family->refs) != numbers->refs_hash)
+    if (numbers->listed_ms == 0 || numbers->is_unsure != 0 || group->table.is_hive ||
+        group->has_shared_tables || group->table.version < numbers->version ||
+        BUF_COUNT(group->graves, uint64_t) > USAGE_GRAVES_MAX ||
+        catalog_heads_hash(&group->refs) != numbers->refs_hash)
         return false;
-    for (size_t i = 0; i < BUF_COUNT(family->members, struct member); i++) {
-        const struct member *member = family_member(family, i);
+    for (size_t i = 0; i < BUF_COUNT(group->members, struct member); i++) {
+        const struct member *member = table_group_member(group, i);
         bool is_new = member->snapshot.ordinal >= numbers->next_ordinal;
-        bool is_own = i < family->own_count;
+        bool is_own = i < group->own_count;
         if (is_new && (!is_own || member->snapshot.parent != head || member->snapshot.is_picked))
             return false;
         if (is_own && member->snapshot.id == (int64_t)numbers->current)
@@ -207,60 +209,62 @@ static bool can_follow(struct follow *follow)
         follow->first_new += is_own && !is_new ? 1 : 0;
         known += !is_new && (is_own || has_just_expired(follow, member)) ? 1 : 0;
     }
-    return known == numbers->snapshots && head == family->table.current &&
+    return known == numbers->snapshots && head == group->table.current &&
            (follow->base != NULL || (int64_t)numbers->current == -1);
 }
 
 /* Refs matter only if a file has left main, and an old one may share no manifest with it. */
 static status follow_commits(struct follow *follow)
 {
-    struct family *family = follow->family;
-    struct ledger *ledger;
+    struct table_group *group = follow->group;
+    struct file_set *file_set;
     struct buf sources;
-    if (follow->first_new == family->own_count)
+    if (follow->first_new == group->own_count)
         return OK;
-    buf_init(&sources, family->arena, SIZE_MAX);
+    buf_init(&sources, group->arena, SIZE_MAX);
     if (follow->base != NULL)
         add_source(&sources, follow->base, live, history);
-    for (size_t i = follow->first_new; i < family->own_count; i++)
-        add_source(&sources, family_member(family, i), none,
-                   i + 1 == family->own_count ? live : history);
-    TRY(compare(family, &sources, &ledger));
-    if (family->refs.size > 0 &&
-        usage_of_holder(&ledger->tallies[AFTER].bytes, HOLDER_HISTORY) > 0) {
+    for (size_t i = follow->first_new; i < group->own_count; i++)
+        add_source(&sources, table_group_member(group, i), none,
+                   i + 1 == group->own_count ? live : history);
+    TRY(compare(group, &sources, &file_set));
+    if (group->refs.size > 0 &&
+        usage_of_holder(&file_set->tallies[AFTER].bytes, HOLDER_HISTORY) > 0) {
         for (size_t i = 0; i < follow->first_new; i++)
-            if (family_member(family, i)->hold.rank == RANK_REF)
-                add_source(&sources, family_member(family, i), family_member(family, i)->hold,
-                           family_member(family, i)->hold);
-        TRY(compare(family, &sources, &ledger));
+            if (table_group_member(group, i)->hold.rank == RANK_REF)
+                add_source(&sources, table_group_member(group, i),
+                           table_group_member(group, i)->hold, table_group_member(group, i)->hold);
+        TRY(compare(group, &sources, &file_set));
     }
-    apply(follow, ledger);
+    apply(follow, file_set);
     return OK;
 }
 
 static status follow_graves(struct follow *follow, uint64_t *out_deleted)
 {
-    struct family *family = follow->family;
+    struct table_group *group = follow->group;
     struct usage_numbers *numbers = follow->numbers;
     struct usage_share graves[USAGE_GRAVES_MAX] = {{0, 0}};
-    struct ledger *ledger = NULL;
+    struct file_set *file_set = NULL;
     struct link *links;
     size_t count;
     bool any = false;
-    TRY(make_links(family, &links, &count));
+    TRY(make_links(group, &links, &count));
     for (size_t i = 0; i < count; i++)
         any |= links[i].goes = has_just_expired(follow, links[i].member);
     if (any) {
-        TRY(compare_gone(family, links, count, &ledger));
-        apply(follow, ledger);
+        TRY(compare_gone(group, links, count, &file_set));
+        apply(follow, file_set);
         numbers->expirable = 0;
     }
     for (size_t i = 0; i < USAGE_GRAVES_MAX; i++)
         *out_deleted += numbers->graves[i].bytes;
-    for (size_t i = 0; i < BUF_COUNT(family->graves, uint64_t); i++) {
-        graves[i].of = BUF_ITEMS(family->graves, uint64_t)[i];
+    for (size_t i = 0; i < BUF_COUNT(group->graves, uint64_t); i++) {
+        graves[i].of = BUF_ITEMS(group->graves, uint64_t)[i];
         const struct usage_share *known = share_of(numbers, graves[i].of);
-        graves[i].bytes = known != NULL ? known->bytes : any ? ledger->tallies[AFTER].graves[i] : 0;
+        graves[i].bytes = known != NULL ? known->bytes
+                          : any         ? file_set->tallies[AFTER].graves[i]
+                                        : 0;
         *out_deleted -= known != NULL ? known->bytes : 0;
     }
     memcpy(numbers->graves, graves, sizeof(graves));
@@ -272,31 +276,31 @@ static status follow_graves(struct follow *follow, uint64_t *out_deleted)
  * as the oldest that it has, and as orphans. */
 static status follow_versions(struct follow *follow)
 {
-    struct family *family = follow->family;
-    uint64_t left = family->table.version - follow->numbers->version;
+    struct table_group *group = follow->group;
+    uint64_t left = group->table.version - follow->numbers->version;
     uint64_t bytes = 0;
-    if (family->table.deletes_old_metadata)
+    if (group->table.deletes_old_metadata)
         return OK;
-    for (size_t i = BUF_COUNT(family->loose, struct loose_file); i-- > 0 && left > 0;) {
-        const struct loose_file *loose = &BUF_ITEMS(family->loose, struct loose_file)[i];
+    for (size_t i = BUF_COUNT(group->loose, struct loose_file); i-- > 0 && left > 0;) {
+        const struct loose_file *loose = &BUF_ITEMS(group->loose, struct loose_file)[i];
         struct str file;
         if (!loose->is_version)
             continue;
         left--;
-        TRY(meter_go_on(family->host, family->diag));
-        if (is_ok(catalog_file_check(family->arena, family->warehouse, loose->location, "File",
-                                     NULL, &file)) &&
-            is_ok(family->store->ops->size(family->store, file, NULL, &bytes)))
+        TRY(meter_go_on(group->host, group->diag));
+        if (is_ok(catalog_file_check(group->arena, group->warehouse, loose->location, "File", NULL,
+                                     &file)) &&
+            is_ok(group->store->ops->size(group->store, file, NULL, &bytes)))
             change_holder(&follow->numbers->bytes, HOLDER_METADATA, 0, bytes);
     }
     change_holder(&follow->numbers->bytes, HOLDER_ORPHANS, 0, left * bytes);
     return OK;
 }
 
-status difference_follow(struct family *family, struct usage_numbers *numbers, bool *out_follows,
-                         uint64_t *out_deleted)
+status difference_follow(struct table_group *group, struct usage_numbers *numbers,
+                         bool *out_follows, uint64_t *out_deleted)
 {
-    struct follow follow = {.family = family, .numbers = numbers};
+    struct follow follow = {.group = group, .numbers = numbers};
     *out_deleted = 0;
     *out_follows = can_follow(&follow);
     if (!*out_follows)

@@ -3,14 +3,14 @@
 /*
  * difference.h - keeps a table's bytes up by the manifests that have changed.
  */
-#include "server/background/meter/family.h"
+#include "server/background/meter/table_group.h"
 #include "state/usage/meters.h"
 
-/* Brings `numbers` from the last measure up to the family, if only commits to main and expiries lie
+/* Brings `numbers` from the last measure up to the group, if only commits to main and expiries lie
  * between. Else *out_follows is false, and they are of no use. *out_deleted: bytes of expired
  * snapshots that are gone since. Blocks. */
-status difference_follow(struct family *family, struct usage_numbers *numbers, bool *out_follows,
-                         uint64_t *out_deleted);
+status difference_follow(struct table_group *group, struct usage_numbers *numbers,
+                         bool *out_follows, uint64_t *out_deleted);
 /* The bytes that only these snapshots of the table hold. Blocks. */
-status difference_of_expiry(struct family *family, const int64_t *snapshots, size_t count,
+status difference_of_expiry(struct table_group *group, const int64_t *snapshots, size_t count,
                             uint64_t *out_bytes);

@@ -14,8 +14,8 @@
 #include "io/catalog/name.h"
 #include "replica/node/proposal.h"
 #include "server/background/damage.h"
-#include "server/background/meter/census.h"
 #include "server/background/meter/difference.h"
+#include "server/background/meter/listing.h"
 #include "state/catalog/lookup.h"
 #include "state/catalog/removal/sharers.h"
 #include "state/kv/cluster_version.h"
@@ -31,7 +31,7 @@ struct result {
     struct usage_meter meter;
     uint64_t deleted;
     uint64_t pages;   /* of a listing; stores price them as writes */
-    struct str links; /* of family_link */
+    struct str links; /* of table_group_link */
     bool only_tidies, exists, is_gone;
 };
 
@@ -64,7 +64,7 @@ struct visit {
     struct pass *pass;
     const struct catalog_named *named; /* without a name if it has none */
     struct str name;
-    struct family family;
+    struct table_group group;
     struct result result;
     bool is_due, must_list;
 };
@@ -193,7 +193,7 @@ static status look_at_table(struct catalog_context *context, void *user)
 {
     struct visit *visit = user;
     const struct usage_numbers *numbers = &visit->result.meter.numbers;
-    struct catalog_holding *table = &visit->family.table;
+    struct catalog_holding *table = &visit->group.table;
     TRY(read_meter(context, visit));
     TRY(catalog_holding_get(context, visit->pass->warehouse.id, visit->named->id, table));
     uint64_t dropped = usage_of_holder(&numbers->bytes, HOLDER_DROPPED);
@@ -216,8 +216,8 @@ static status look_at_table(struct catalog_context *context, void *user)
         (is_named && (table->version != numbers->version || numbers->graves[0].of != 0));
     if (!visit->is_due)
         return OK;
-    return family_read(&visit->family, context, table->id,
-                       is_named && !table->is_hive ? &visit->named->ident : NULL);
+    return table_group_read(&visit->group, context, table->id,
+                            is_named && !table->is_hive ? &visit->named->ident : NULL);
 }
 
 /* P2 */
@@ -245,35 +245,35 @@ static uint64_t deleted_between(const struct usage_numbers *before,
 static status measure(struct visit *visit)
 {
     struct pass *pass = visit->pass;
-    struct family *family = &visit->family;
+    struct table_group *group = &visit->group;
     struct usage_meter *meter = &visit->result.meter;
     struct usage_numbers now = meter->numbers;
     bool follows = false;
     TRY(open_store(pass));
-    family->store = pass->store;
+    group->store = pass->store;
     if (!visit->must_list)
-        TRY(difference_follow(family, &now, &follows, &visit->result.deleted));
+        TRY(difference_follow(group, &now, &follows, &visit->result.deleted));
     if (!follows && !visit->must_list && !may_list(pass, &meter->numbers)) {
         visit->result.deleted = 0;
         return OK;
     }
     if (!follows) {
-        TRY(census_of_table(family, now_ms(pass), &now));
+        TRY(listing_of_table(group, now_ms(pass), &now));
         visit->result.pages = now.listed_files / PAGE_FILES + 1;
         visit->result.deleted = deleted_between(&meter->numbers, &now);
     }
-    TRY(buf_finish(&family->links, "the links of a table", pass->diag));
-    visit->result.links = buf_view(&family->links);
+    TRY(buf_finish(&group->links, "the links of a table", pass->diag));
+    visit->result.links = buf_view(&group->links);
     visit->result.deleted = now.missing > 0 ? 0 : visit->result.deleted; /* a loss is no saving */
     *(follows ? &pass->sums->followed : &pass->sums->listed) += 1;
-    now.version = family->table.version;
-    now.current = (uint64_t)family->table.current;
-    now.next_ordinal = family->table.next_ordinal;
-    now.snapshots = family->own_count;
-    now.refs_hash = catalog_heads_hash(&family->refs);
+    now.version = group->table.version;
+    now.current = (uint64_t)group->table.current;
+    now.next_ordinal = group->table.next_ordinal;
+    now.snapshots = group->own_count;
+    now.refs_hash = catalog_heads_hash(&group->refs);
     meter->numbers = now;
-    if (family->folders.size > 0)
-        meter->folder = BUF_ITEMS(family->folders, struct str)[0];
+    if (group->folders.size > 0)
+        meter->folder = BUF_ITEMS(group->folders, struct str)[0];
     return OK;
 }
 
@@ -283,9 +283,9 @@ static status settle_gone(struct visit *visit)
     struct pass *pass = visit->pass;
     struct usage_meter *meter = &visit->result.meter;
     TRY(open_store(pass));
-    struct census_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
+    struct listing_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
     if (meter->folder.size > 0 && str_starts(meter->folder, pass->warehouse.location))
-        TRY(census_of_rest(&rest, meter->folder));
+        TRY(listing_of_rest(&rest, meter->folder));
     for (int holder = 0; holder < HOLDERS; holder++)
         for (int class_ = 0; class_ < USAGE_CLASSES; class_++)
             pass->left_behind.of[holder][class_] += rest.bytes.of[holder][class_];
@@ -301,7 +301,7 @@ static void tell_damage(const struct visit *visit, const struct usage_meter *bef
     struct pass *pass = visit->pass;
     const struct usage_meter *now = &visit->result.meter;
     struct condition_note note = {.kind = CONDITION_TABLE_DAMAGED};
-    bool is_damaged = now->numbers.missing > 0 && visit->family.table.standing == CATALOG_NAMED;
+    bool is_damaged = now->numbers.missing > 0 && visit->group.table.standing == CATALOG_NAMED;
     const struct str names[] = {before->name, now->name};
     for (size_t i = 0; i < COUNTOF(names) && before->numbers.missing + now->numbers.missing > 0;
          i++) {
@@ -315,14 +315,14 @@ static void tell_damage(const struct visit *visit, const struct usage_meter *bef
         else
             condition_clear(pass->host->log, note.kind, note.subject);
     }
-    if (visit->family.cut_files == 0 || visit->family.table.standing != CATALOG_NAMED)
+    if (visit->group.cut_files == 0 || visit->group.table.standing != CATALOG_NAMED)
         return;
     note.subject =
         arena_printf(&pass->table, "%.*s/%.*s", STR_ARG(pass->warehouse.name), STR_ARG(now->name));
     note.lapse_s = DAMAGE_REPORT_LASTS_S;
     condition_raise(pass->host->log, note,
                     "files of its current snapshot that are cut off: %" PRIu64,
-                    visit->family.cut_files);
+                    visit->group.cut_files);
 }
 
 static status update(struct visit *visit)
@@ -331,7 +331,7 @@ static status update(struct visit *visit)
     struct usage_meter *meter = &visit->result.meter;
     TRY(meter_read(pass->host, &pass->table, pass->diag, look_at_table, visit));
     const struct usage_meter before = *meter;
-    enum catalog_standing standing = visit->family.table.standing;
+    enum catalog_standing standing = visit->group.table.standing;
     if (standing == CATALOG_GONE && usage_total(&meter->numbers.bytes) > 0)
         TRY(settle_gone(visit));
     else if (visit->is_due)
@@ -366,7 +366,7 @@ static status visit_table(struct pass *pass, const struct catalog_named *named)
     struct visit visit = {.pass = pass,
                           .named = named,
                           .name = name_of(&named->ident, &pass->table),
-                          .family = {pass->host, &pass->warehouse, &pass->table, pass->diag},
+                          .group = {pass->host, &pass->warehouse, &pass->table, pass->diag},
                           .result = {.resource = {pass->warehouse.id, named->id}}};
     status result = update(&visit);
     pass->sums->tables += visit.name.size > 0 ? 1 : 0;
@@ -490,8 +490,8 @@ static status visit_rest(struct pass *pass)
             numbers->bytes.of[holder][class_] += pass->left_behind.of[holder][class_];
     if (lists) {
         TRY(open_store(pass));
-        struct census_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
-        TRY(census_of_rest(&rest, pass->warehouse.location));
+        struct listing_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
+        TRY(listing_of_rest(&rest, pass->warehouse.location));
         uint64_t outside = pass->outside;
         for (int class_ = 0; class_ < USAGE_CLASSES; class_++) {
             uint64_t *orphans = &rest.bytes.of[HOLDER_ORPHANS][class_];

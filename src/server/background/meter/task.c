@@ -110,14 +110,14 @@ const struct catalog_work_kind meter_task_kind = {measure_prepare, measure_act, 
 /* --- an expiry --- */
 
 struct weighing {
-    struct family family;
+    struct table_group group;
     uint64_t table;
 };
 
-static status read_family(struct catalog_context *context, void *user)
+static status read_table_group(struct catalog_context *context, void *user)
 {
     struct weighing *weighing = user;
-    return family_read(&weighing->family, context, weighing->table, NULL);
+    return table_group_read(&weighing->group, context, weighing->table, NULL);
 }
 
 status meter_weigh_expiry(struct catalog_work *work, struct diag *diag, uint64_t *out_bytes)
@@ -125,11 +125,11 @@ status meter_weigh_expiry(struct catalog_work *work, struct diag *diag, uint64_t
     struct task_host host = host_of(work);
     struct weighing weighing = {{&host.base, &work->place.warehouse, work->arena, diag},
                                 work->place.table.object_id};
-    TRY(meter_read(&host.base, work->arena, diag, read_family, &weighing));
+    TRY(meter_read(&host.base, work->arena, diag, read_table_group, &weighing));
     *out_bytes = 0;
-    if (weighing.family.table.is_followed) /* it loses only rows */
+    if (weighing.group.table.is_followed) /* it loses only rows */
         return OK;
-    TRY(stores_get(work->stores, &work->place.warehouse, diag, &weighing.family.store));
-    return difference_of_expiry(&weighing.family, work->expiry.snapshots,
+    TRY(stores_get(work->stores, &work->place.warehouse, diag, &weighing.group.store));
+    return difference_of_expiry(&weighing.group, work->expiry.snapshots,
                                 work->expiry.snapshot_count, out_bytes);
 }

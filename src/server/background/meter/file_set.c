@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ledger.c - see ledger.h. It reads each manifest list once, and then each manifest once a slice.
+ * file_set.c - see file_set.h. It reads each manifest list once, and then each manifest once a
+ * slice.
  *
  * A file is known by 64 bits of its name's hash. Among 100 million files of one table, two have the
  * same once in 4,000 such tables.
  */
-#include "server/background/meter/ledger.h"
+#include "server/background/meter/file_set.h"
 
 #include "base/hash.h"
 #include "io/removal/referenced_files.h"
@@ -15,30 +16,30 @@
 enum { SLOTS_MIN = 1 << 8, SLOTS_MAX = 1 << 22, SLICES_MAX = 1 << 12 };
 enum { FILE_BYTES_MAX = 256 << 20, FILE_ARENA_BYTES_MAX = FILE_BYTES_MAX + (64 << 20) };
 
-static struct hold stronger(struct hold a, struct hold b)
+static struct file_reason stronger(struct file_reason a, struct file_reason b)
 {
     if (a.rank != b.rank)
         return a.rank < b.rank ? a : b;
     /* A file goes with the last of its graves, and with none of several refs alone. */
     if (a.rank == RANK_REF && a.owner != b.owner)
-        return (struct hold){RANK_REF, OWNER_MANY};
+        return (struct file_reason){RANK_REF, OWNER_MANY};
     return a.owner > b.owner ? a : b;
 }
 
-static void merge(struct hold to[2], const struct hold from[2])
+static void merge(struct file_reason to[2], const struct file_reason from[2])
 {
     to[BEFORE] = stronger(to[BEFORE], from[BEFORE]);
     to[AFTER] = stronger(to[AFTER], from[AFTER]);
 }
 
-void tally_add(struct tally *tally, const struct ledger_file *file, int moment,
+void tally_add(struct tally *tally, const struct file_set_file *file, int moment,
                enum usage_class class_, uint64_t bytes)
 {
     static const enum usage_holder holders[] = {
-        [RANK_LIVE] = HOLDER_LIVE,       [RANK_REF] = HOLDER_REFS,
-        [RANK_HISTORY] = HOLDER_HISTORY, [RANK_EXPIRABLE] = HOLDER_HISTORY,
-        [RANK_NEIGHBOUR] = HOLDER_LIVE,  [RANK_GRAVE] = HOLDER_DROPPED};
-    const struct hold hold = file->holds[moment];
+        [RANK_LIVE] = HOLDER_LIVE,         [RANK_REF] = HOLDER_REFS,
+        [RANK_HISTORY] = HOLDER_HISTORY,   [RANK_EXPIRABLE] = HOLDER_HISTORY,
+        [RANK_SHARED_TABLE] = HOLDER_LIVE, [RANK_GRAVE] = HOLDER_DROPPED};
+    const struct file_reason hold = file->holds[moment];
     if (hold.rank == RANK_NONE || file->is_others)
         return;
     bool is_metadata = file->is_metadata && hold.rank != RANK_GRAVE;
@@ -51,7 +52,7 @@ void tally_add(struct tally *tally, const struct ledger_file *file, int moment,
 
 /* --- files --- */
 
-static struct ledger_file *slot_of(struct ledger_file *files, size_t capacity, uint64_t hash)
+static struct file_set_file *slot_of(struct file_set_file *files, size_t capacity, uint64_t hash)
 {
     size_t at = (hash >> 1) & (capacity - 1);
     while (files[at].hash != 0 && files[at].hash != hash)
@@ -59,32 +60,34 @@ static struct ledger_file *slot_of(struct ledger_file *files, size_t capacity, u
     return &files[at];
 }
 
-struct ledger_file *ledger_find(const struct ledger *ledger, struct str file, bool *out_in_slice)
+struct file_set_file *file_set_find(const struct file_set *file_set, struct str file,
+                                    bool *out_in_slice)
 {
     struct hash128 hash = hash128(file, 0);
-    *out_in_slice = hash.high % ledger->slice_count == ledger->slice;
-    struct ledger_file *slot =
-        ledger->files == NULL ? NULL : slot_of(ledger->files, ledger->file_capacity, hash.low | 1);
+    *out_in_slice = hash.high % file_set->slice_count == file_set->slice;
+    struct file_set_file *slot =
+        file_set->files == NULL ? NULL
+                                : slot_of(file_set->files, file_set->file_capacity, hash.low | 1);
     return slot == NULL || slot->hash == 0 ? NULL : slot;
 }
 
-static status make_room(struct ledger *ledger)
+static status make_room(struct file_set *file_set)
 {
-    size_t capacity = u64_max(2 * ledger->file_capacity, SLOTS_MIN);
-    if (4 * ledger->file_count < 3 * ledger->file_capacity)
+    size_t capacity = u64_max(2 * file_set->file_capacity, SLOTS_MIN);
+    if (4 * file_set->file_count < 3 * file_set->file_capacity)
         return OK;
-    ledger->is_full = capacity > SLOTS_MAX;
-    if (ledger->is_full)
-        return FAIL(ledger->family->diag, EXHAUSTED, "a table has too many files to measure them");
-    struct ledger_file *files = mem_zalloc(capacity * sizeof(*files));
+    file_set->is_full = capacity > SLOTS_MAX;
+    if (file_set->is_full)
+        return FAIL(file_set->group->diag, EXHAUSTED, "a table has too many files to measure them");
+    struct file_set_file *files = mem_zalloc(capacity * sizeof(*files));
     if (files == NULL)
-        return FAIL(ledger->family->diag, NOMEM, "no memory for the files of a table");
-    for (size_t i = 0; i < ledger->file_capacity; i++)
-        if (ledger->files[i].hash != 0)
-            *slot_of(files, capacity, ledger->files[i].hash) = ledger->files[i];
-    mem_free(ledger->files);
-    ledger->files = files;
-    ledger->file_capacity = capacity;
+        return FAIL(file_set->group->diag, NOMEM, "no memory for the files of a table");
+    for (size_t i = 0; i < file_set->file_capacity; i++)
+        if (file_set->files[i].hash != 0)
+            *slot_of(files, capacity, file_set->files[i].hash) = file_set->files[i];
+    mem_free(file_set->files);
+    file_set->files = files;
+    file_set->file_capacity = capacity;
     return OK;
 }
 
@@ -92,15 +95,15 @@ static status make_room(struct ledger *ledger)
 struct known {
     struct str location; /* canonical */
     uint64_t bytes;
-    struct hold holds[2];
+    struct file_reason holds[2];
     bool is_manifest;
     size_t sources;     /* that have it */
     size_t last_source; /* plus 1 */
 };
 
 struct reading {
-    struct ledger *ledger;
-    struct family *family;
+    struct file_set *file_set;
+    struct table_group *group;
     struct arena file; /* for the present list or manifest */
     struct arena name; /* for the present location */
     struct buf known;  /* struct known */
@@ -114,35 +117,36 @@ static struct str canonical(struct reading *reading, struct str location)
 {
     struct str inside = {NULL, 0};
     arena_rewind(&reading->name, 1 << 16);
-    return is_ok(catalog_file_check(&reading->name, reading->family->warehouse, location, "File",
+    return is_ok(catalog_file_check(&reading->name, reading->group->warehouse, location, "File",
                                     NULL, &inside))
                ? inside
                : (struct str){NULL, 0};
 }
 
-static status add_file(struct ledger *ledger, struct str file, uint64_t bytes,
-                       const struct hold holds[2], bool is_metadata)
+static status add_file(struct file_set *file_set, struct str file, uint64_t bytes,
+                       const struct file_reason holds[2], bool is_metadata)
 {
     struct hash128 hash = hash128(file, 0);
     enum place place = PLACE_OWN;
-    if (hash.high % ledger->slice_count != ledger->slice)
+    if (hash.high % file_set->slice_count != file_set->slice)
         return OK;
-    TRY(make_room(ledger));
-    struct ledger_file *slot = slot_of(ledger->files, ledger->file_capacity, hash.low | 1);
+    TRY(make_room(file_set));
+    struct file_set_file *slot = slot_of(file_set->files, file_set->file_capacity, hash.low | 1);
     if (slot->hash != 0) { /* the table's own manifests come first */
         slot->is_others |=
-            slot->is_outside && holds[AFTER].rank == RANK_NEIGHBOUR && holds[AFTER].owner == 1;
+            slot->is_outside && holds[AFTER].rank == RANK_SHARED_TABLE && holds[AFTER].owner == 1;
         merge(slot->holds, holds);
         return OK;
     }
-    TRY(family_place(ledger->family, file, &place));
-    if (holds[AFTER].rank < RANK_NEIGHBOUR)
-        family_link(ledger->family, file, place);
-    if (place == PLACE_FOREIGN || (place == PLACE_OUTSIDE && holds[AFTER].rank == RANK_NEIGHBOUR))
+    TRY(table_group_place(file_set->group, file, &place));
+    if (holds[AFTER].rank < RANK_SHARED_TABLE)
+        table_group_link(file_set->group, file, place);
+    if (place == PLACE_FOREIGN ||
+        (place == PLACE_OUTSIDE && holds[AFTER].rank == RANK_SHARED_TABLE))
         return OK;
-    *slot = (struct ledger_file){
+    *slot = (struct file_set_file){
         hash.low | 1, bytes, {holds[BEFORE], holds[AFTER]}, is_metadata, place == PLACE_OUTSIDE};
-    ledger->file_count++;
+    file_set->file_count++;
     return OK;
 }
 
@@ -163,14 +167,14 @@ static status grow_index(struct reading *reading)
     if (2 * count < reading->index_size)
         return OK;
     reading->index_size = u64_max(4 * reading->index_size, SLOTS_MIN);
-    TRY(ALLOCATE(reading->known.arena, reading->index, reading->index_size, reading->family->diag));
+    TRY(ALLOCATE(reading->known.arena, reading->index, reading->index_size, reading->group->diag));
     for (size_t i = 0; i < count; i++)
         *index_slot(reading, BUF_ITEMS(reading->known, struct known)[i].location) = (uint32_t)i + 1;
     return OK;
 }
 
 static status know(struct reading *reading, struct str file, uint64_t bytes,
-                   const struct hold holds[2], bool is_manifest)
+                   const struct file_reason holds[2], bool is_manifest)
 {
     TRY(grow_index(reading));
     uint32_t *slot = index_slot(reading, file);
@@ -183,7 +187,7 @@ static status know(struct reading *reading, struct str file, uint64_t bytes,
                                     0};
         buf_append(&reading->known, &fresh, sizeof(fresh));
         if (fresh.location.data == NULL || reading->known.failed != STATUS_OK)
-            return FAIL(reading->family->diag, NOMEM, "no memory for the manifests of a table");
+            return FAIL(reading->group->diag, NOMEM, "no memory for the manifests of a table");
         *slot = (uint32_t)BUF_COUNT(reading->known, struct known);
     }
     struct known *known = &BUF_ITEMS(reading->known, struct known)[*slot - 1];
@@ -197,33 +201,33 @@ static status take_line(void *context, const struct manifest_file *line)
 {
     struct reading *reading = context;
     struct str file = canonical(reading, line->path);
-    reading->ledger->is_unsure |= file.data == NULL;
+    reading->file_set->is_unsure |= file.data == NULL;
     return file.data == NULL
                ? OK
                : know(reading, file, line->length_bytes > 0 ? (uint64_t)line->length_bytes : 0,
-                      reading->ledger->sources[reading->source].holds, true);
+                      reading->file_set->sources[reading->source].holds, true);
 }
 
 /* A file of expired snapshots may be gone already. Another that is gone or damaged makes the result
  * unsure. A store that does not answer gives no result. */
-static status tolerate(struct reading *reading, status result, const struct hold holds[2])
+static status tolerate(struct reading *reading, status result, const struct file_reason holds[2])
 {
     enum status_class class_ = status_class_of(result.code);
     if (class_ != CLASS_NOT_FOUND && class_ != CLASS_INVALID)
         return result;
-    reading->ledger->is_unsure |= stronger(holds[BEFORE], holds[AFTER]).rank != RANK_GRAVE;
-    reading->ledger->lacks_list |= holds[AFTER].rank == RANK_LIVE;
-    diag_reset(reading->family->diag);
+    reading->file_set->is_unsure |= stronger(holds[BEFORE], holds[AFTER]).rank != RANK_GRAVE;
+    reading->file_set->lacks_list |= holds[AFTER].rank == RANK_LIVE;
+    diag_reset(reading->group->diag);
     return OK;
 }
 
 static status read_file(struct reading *reading, struct str file, struct str *out)
 {
-    struct family *family = reading->family;
-    TRY(meter_go_on(family->host, family->diag));
+    struct table_group *group = reading->group;
+    TRY(meter_go_on(group->host, group->diag));
     arena_rewind(&reading->file, 4 << 20);
-    return family->store->ops->read(family->store, file, FILE_BYTES_MAX, &reading->file,
-                                    family->diag, out);
+    return group->store->ops->read(group->store, file, FILE_BYTES_MAX, &reading->file, group->diag,
+                                   out);
 }
 
 static status read_list(struct reading *reading, const struct source *source)
@@ -240,28 +244,28 @@ static status read_list(struct reading *reading, const struct source *source)
         return OK;
     struct str file = canonical(reading, source->snapshot->list);
     if (file.data == NULL)
-        return FAIL(reading->family->diag, INVALID, "a manifest list lies outside the warehouse");
+        return FAIL(reading->group->diag, INVALID, "a manifest list lies outside the warehouse");
     TRY(read_file(reading, file, &bytes));
     TRY(know(reading, file, bytes.size, source->holds, false));
     return referenced_files_in_list(&reading->file, bytes, take_line, reading,
-                                    reading->family->diag);
+                                    reading->group->diag);
 }
 
 /* A listing has the sizes of those in the table's folders. */
 static status read_loose(struct reading *reading, const struct loose_file *loose)
 {
-    struct family *family = reading->family;
-    const struct hold holds[2] = {loose->hold, loose->hold};
+    struct table_group *group = reading->group;
+    const struct file_reason holds[2] = {loose->hold, loose->hold};
     struct str file = canonical(reading, loose->location);
     enum place place = PLACE_FOREIGN;
     uint64_t bytes = 0;
     if (file.data != NULL)
-        TRY(family_place(family, file, &place));
+        TRY(table_group_place(group, file, &place));
     status sized = place == PLACE_OUTSIDE
-                       ? family->store->ops->size(family->store, file, family->diag, &bytes)
+                       ? group->store->ops->size(group->store, file, group->diag, &bytes)
                        : OK;
     if (sized.code == STATUS_NOT_FOUND)
-        diag_reset(family->diag);
+        diag_reset(group->diag);
     else
         TRY(sized);
     return place == PLACE_FOREIGN ? OK : know(reading, file, bytes, holds, false);
@@ -269,13 +273,13 @@ static status read_loose(struct reading *reading, const struct loose_file *loose
 
 static status read_lists(struct reading *reading)
 {
-    const struct ledger *ledger = reading->ledger;
-    const struct buf *loose = &reading->family->loose;
-    for (; reading->source < ledger->source_count; reading->source++) {
-        const struct source *source = &ledger->sources[reading->source];
+    const struct file_set *file_set = reading->file_set;
+    const struct buf *loose = &reading->group->loose;
+    for (; reading->source < file_set->source_count; reading->source++) {
+        const struct source *source = &file_set->sources[reading->source];
         TRY(tolerate(reading, read_list(reading, source), source->holds));
     }
-    for (size_t i = 0; i < BUF_COUNT(*loose, struct loose_file) && !ledger->only_differences; i++)
+    for (size_t i = 0; i < BUF_COUNT(*loose, struct loose_file) && !file_set->only_differences; i++)
         TRY(read_loose(reading, &BUF_ITEMS(*loose, struct loose_file)[i]));
     return OK;
 }
@@ -288,7 +292,7 @@ static status take_entries(struct reading *reading, struct manifest *manifest,
     for (;;) {
         struct manifest_entry entry;
         bool found = false;
-        TRY(manifest_next(manifest, reading->family->diag, &entry, &found));
+        TRY(manifest_next(manifest, reading->group->diag, &entry, &found));
         if (!found)
             return OK;
         struct str file = entry.status_of == MANIFEST_DELETED ? (struct str){NULL, 0}
@@ -296,10 +300,10 @@ static status take_entries(struct reading *reading, struct manifest *manifest,
         /* A writer may claim any size. */
         uint64_t bytes =
             entry.size_bytes > 0 ? u64_min((uint64_t)entry.size_bytes, UINT64_C(1) << 43) : 0;
-        reading->ledger->has_beyond |= file.data == NULL && entry.status_of != MANIFEST_DELETED &&
-                                       known->holds[AFTER].rank < RANK_NEIGHBOUR;
+        reading->file_set->has_beyond |= file.data == NULL && entry.status_of != MANIFEST_DELETED &&
+                                         known->holds[AFTER].rank < RANK_SHARED_TABLE;
         if (file.data != NULL)
-            TRY(add_file(reading->ledger, file, bytes, known->holds, false));
+            TRY(add_file(reading->file_set, file, bytes, known->holds, false));
     }
 }
 
@@ -309,7 +313,7 @@ static status read_manifest(struct reading *reading, struct known *known)
     struct str bytes;
     TRY(read_file(reading, known->location, &bytes));
     known->bytes = bytes.size;
-    TRY(manifest_open(&reading->file, bytes, reading->family->diag, &manifest));
+    TRY(manifest_open(&reading->file, bytes, reading->group->diag, &manifest));
     status result = take_entries(reading, manifest, known);
     manifest_close(manifest);
     return result;
@@ -317,59 +321,59 @@ static status read_manifest(struct reading *reading, struct known *known)
 
 static status read_slice(struct reading *reading)
 {
-    struct ledger *ledger = reading->ledger;
-    ledger->file_count = 0;
-    if (ledger->files != NULL)
-        memset(ledger->files, 0, ledger->file_capacity * sizeof(*ledger->files));
+    struct file_set *file_set = reading->file_set;
+    file_set->file_count = 0;
+    if (file_set->files != NULL)
+        memset(file_set->files, 0, file_set->file_capacity * sizeof(*file_set->files));
     for (size_t i = 0; i < BUF_COUNT(reading->known, struct known); i++) {
         struct known *known = &BUF_ITEMS(reading->known, struct known)[i];
-        if (ledger->only_differences && known->sources == ledger->source_count &&
+        if (file_set->only_differences && known->sources == file_set->source_count &&
             known->holds[BEFORE].rank == known->holds[AFTER].rank)
             continue;
         if (known->is_manifest)
             TRY(tolerate(reading, read_manifest(reading, known), known->holds));
-        TRY(add_file(ledger, known->location, known->bytes, known->holds, true));
+        TRY(add_file(file_set, known->location, known->bytes, known->holds, true));
     }
-    if (ledger->settle != NULL)
-        return ledger->settle(ledger);
-    for (size_t i = 0; i < ledger->file_capacity; i++)
-        for (int moment = BEFORE; moment <= AFTER && ledger->files[i].hash != 0; moment++)
-            tally_add(&ledger->tallies[moment], &ledger->files[i], moment, STORED_HOT,
-                      ledger->files[i].bytes);
+    if (file_set->settle != NULL)
+        return file_set->settle(file_set);
+    for (size_t i = 0; i < file_set->file_capacity; i++)
+        for (int moment = BEFORE; moment <= AFTER && file_set->files[i].hash != 0; moment++)
+            tally_add(&file_set->tallies[moment], &file_set->files[i], moment, STORED_HOT,
+                      file_set->files[i].bytes);
     return OK;
 }
 
 static status read_slices(struct reading *reading)
 {
-    struct ledger *ledger = reading->ledger;
-    for (ledger->slice_count = 1; ledger->slice < ledger->slice_count;) {
+    struct file_set *file_set = reading->file_set;
+    for (file_set->slice_count = 1; file_set->slice < file_set->slice_count;) {
         status result = read_slice(reading);
-        ledger->slice++;
-        if (!ledger->is_full || ledger->slice_count == SLICES_MAX) {
+        file_set->slice++;
+        if (!file_set->is_full || file_set->slice_count == SLICES_MAX) {
             TRY(result);
             continue;
         }
-        diag_reset(reading->family->diag);
-        memset(ledger->tallies, 0, sizeof(ledger->tallies));
-        ledger->is_full = false;
-        ledger->slice = 0;
-        ledger->slice_count *= 2;
+        diag_reset(reading->group->diag);
+        memset(file_set->tallies, 0, sizeof(file_set->tallies));
+        file_set->is_full = false;
+        file_set->slice = 0;
+        file_set->slice_count *= 2;
     }
     return OK;
 }
 
-status ledger_run(struct ledger *ledger)
+status file_set_run(struct file_set *file_set)
 {
-    struct reading reading = {.ledger = ledger, .family = ledger->family};
+    struct reading reading = {.file_set = file_set, .group = file_set->group};
     arena_init(&reading.file, allocator_heap(), FILE_ARENA_BYTES_MAX);
     arena_init(&reading.name, allocator_heap(), FILE_ARENA_BYTES_MAX);
-    buf_init(&reading.known, ledger->family->arena, SIZE_MAX);
+    buf_init(&reading.known, file_set->group->arena, SIZE_MAX);
     status result = read_lists(&reading);
     if (is_ok(result))
         result = read_slices(&reading);
     arena_deinit(&reading.name);
     arena_deinit(&reading.file);
-    mem_free(ledger->files);
-    ledger->files = NULL;
+    mem_free(file_set->files);
+    file_set->files = NULL;
     return result;
 }

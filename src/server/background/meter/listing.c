@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * census.c - see census.h. Sizes and classes are the listing's, so the sums are those of the store.
+ * listing.c - see listing.h. Sizes and classes are the listing's, so the sums are those of the
+ * store.
  */
-#include "server/background/meter/census.h"
+#include "server/background/meter/listing.h"
 
 #include "io/removal/hadoop_files.h"
-#include "server/background/meter/ledger.h"
+#include "server/background/meter/file_set.h"
 #include "server/background/removal/marker.h"
 
 enum { PAGE_BYTES_MAX = 64 << 20 };
@@ -38,91 +39,91 @@ out:
 
 /* --- a table --- */
 
-struct census {
-    struct ledger ledger;
+struct listing {
+    struct file_set file_set;
     struct str folder;
     uint64_t now_ms;
     uint64_t files, missing, old_orphans, young_orphans;
 };
 
 /* What no snapshot names. A table that others write has its history in their format. */
-static void count_unnamed(struct census *census, const struct object_entry *entry)
+static void count_unnamed(struct listing *listing, const struct object_entry *entry)
 {
-    const struct family *family = census->ledger.family;
-    struct str path = str_from_pos(entry->location, census->folder.size + 1);
+    const struct table_group *group = listing->file_set.group;
+    struct str path = str_from_pos(entry->location, listing->folder.size + 1);
     enum usage_holder holder = HOLDER_ORPHANS;
     if (hadoop_files_has(&(struct hadoop_files){STR("")}, path))
         holder = HOLDER_METADATA;
-    else if (family->table.is_hive)
+    else if (group->table.is_hive)
         holder = HOLDER_LIVE;
-    else if (family->table.is_followed)
+    else if (group->table.is_followed)
         holder = HOLDER_HISTORY;
-    census->ledger.tallies[AFTER].bytes.of[holder][entry->tier] += entry->bytes;
+    listing->file_set.tallies[AFTER].bytes.of[holder][entry->tier] += entry->bytes;
     if (holder != HOLDER_ORPHANS)
         return;
-    if (entry->modified_ms + YOUNG_MS > census->now_ms)
-        census->young_orphans += entry->bytes;
-    if (entry->modified_ms < family->orphans_older_than_ms &&
+    if (entry->modified_ms + YOUNG_MS > listing->now_ms)
+        listing->young_orphans += entry->bytes;
+    if (entry->modified_ms < group->orphans_older_than_ms &&
         (str_starts(path, STR("data/")) || str_starts(path, STR("metadata/"))))
-        census->old_orphans += entry->bytes;
+        listing->old_orphans += entry->bytes;
 }
 
 static status count_page(void *user, const struct object_page *page, struct arena *arena)
 {
-    struct census *census = user;
-    struct ledger *ledger = &census->ledger;
+    struct listing *listing = user;
+    struct file_set *file_set = &listing->file_set;
     (void)arena;
     for (const struct object_entry *entry = page->entries; entry < page->entries + page->count;
          entry++) {
         enum place place = PLACE_OWN;
         bool is_in_slice = false;
-        struct ledger_file *file = ledger_find(ledger, entry->location, &is_in_slice);
+        struct file_set_file *file = file_set_find(file_set, entry->location, &is_in_slice);
         if (!is_in_slice)
             continue;
-        census->files++;
+        listing->files++;
         if (file != NULL) {
             file->is_listed = true;
-            ledger->family->cut_files += !file->is_metadata && entry->bytes < file->bytes &&
-                                         file->holds[AFTER].rank == RANK_LIVE;
-            tally_add(&ledger->tallies[AFTER], file, AFTER, (enum usage_class)entry->tier,
+            file_set->group->cut_files += !file->is_metadata && entry->bytes < file->bytes &&
+                                          file->holds[AFTER].rank == RANK_LIVE;
+            tally_add(&file_set->tallies[AFTER], file, AFTER, (enum usage_class)entry->tier,
                       entry->bytes);
             continue;
         }
-        TRY(family_place(ledger->family, entry->location, &place));
+        TRY(table_group_place(file_set->group, entry->location, &place));
         if (place == PLACE_OWN)
-            count_unnamed(census, entry);
+            count_unnamed(listing, entry);
     }
     return OK;
 }
 
-static status settle(struct ledger *ledger)
+static status settle(struct file_set *file_set)
 {
-    struct census *census = ledger->user;
-    struct family *family = ledger->family;
-    if (ledger->slice == 0)
-        family->cut_files = 0;
-    if (ledger->slice == 0)
-        census->files = census->missing = census->old_orphans = census->young_orphans = 0;
-    for (size_t i = 0; i < BUF_COUNT(family->folders, struct str); i++) {
-        census->folder = BUF_ITEMS(family->folders, struct str)[i];
-        TRY(each_page(family->host, family->store, census->folder, count_page, census,
-                      family->diag));
+    struct listing *listing = file_set->user;
+    struct table_group *group = file_set->group;
+    if (file_set->slice == 0)
+        group->cut_files = 0;
+    if (file_set->slice == 0)
+        listing->files = listing->missing = listing->old_orphans = listing->young_orphans = 0;
+    for (size_t i = 0; i < BUF_COUNT(group->folders, struct str); i++) {
+        listing->folder = BUF_ITEMS(group->folders, struct str)[i];
+        TRY(each_page(group->host, group->store, listing->folder, count_page, listing,
+                      group->diag));
     }
-    for (const struct ledger_file *file = ledger->files;
-         file != NULL && file < ledger->files + ledger->file_capacity; file++) {
+    for (const struct file_set_file *file = file_set->files;
+         file != NULL && file < file_set->files + file_set->file_capacity; file++) {
         if (file->hash != 0 && file->is_outside)
-            tally_add(&ledger->tallies[AFTER], file, AFTER, STORED_HOT, file->bytes);
+            tally_add(&file_set->tallies[AFTER], file, AFTER, STORED_HOT, file->bytes);
         else if (file->hash != 0 && !file->is_listed && file->holds[AFTER].rank == RANK_LIVE)
-            census->missing++;
+            listing->missing++;
     }
     return OK;
 }
 
 /* The refs that hold most. */
-static void keep_shares(const struct family *family, const struct tally *tally,
+static void keep_shares(const struct table_group *group, const struct tally *tally,
                         struct usage_numbers *out)
 {
-    for (size_t ref = 0; ref < u64_min(BUF_COUNT(family->refs, struct catalog_head), OWNER_MANY);
+    for (size_t ref = 0; ref < u64_min(BUF_COUNT(group->refs, struct catalog_head), OWNER_MANY);
          ref++) {
         struct usage_share *least = &out->refs[0];
         for (struct usage_share *at = out->refs; at < out->refs + USAGE_REFS_MAX; at++)
@@ -130,58 +131,58 @@ static void keep_shares(const struct family *family, const struct tally *tally,
         if (least->of == 0 || least->bytes < tally->refs[ref])
             *least = (struct usage_share){ref + 1, tally->refs[ref]};
     }
-    for (size_t i = 0; i < u64_min(BUF_COUNT(family->graves, uint64_t), USAGE_GRAVES_MAX); i++)
+    for (size_t i = 0; i < u64_min(BUF_COUNT(group->graves, uint64_t), USAGE_GRAVES_MAX); i++)
         out->graves[i] =
-            (struct usage_share){BUF_ITEMS(family->graves, uint64_t)[i], tally->graves[i]};
+            (struct usage_share){BUF_ITEMS(group->graves, uint64_t)[i], tally->graves[i]};
 }
 
-status census_of_table(struct family *family, uint64_t now_ms, struct usage_numbers *out)
+status listing_of_table(struct table_group *group, uint64_t now_ms, struct usage_numbers *out)
 {
-    size_t count = BUF_COUNT(family->members, struct member);
-    struct source *sources = ARENA_ARRAY(family->arena, struct source, count + 1);
-    struct census *census = ARENA_NEW(family->arena, struct census);
-    if (sources == NULL || census == NULL)
-        return FAIL(family->diag, NOMEM, "no memory for the snapshots of a table");
+    size_t count = BUF_COUNT(group->members, struct member);
+    struct source *sources = ARENA_ARRAY(group->arena, struct source, count + 1);
+    struct listing *listing = ARENA_NEW(group->arena, struct listing);
+    if (sources == NULL || listing == NULL)
+        return FAIL(group->diag, NOMEM, "no memory for the snapshots of a table");
     for (size_t i = 0; i < count; i++) {
-        const struct member *member = family_member(family, i);
+        const struct member *member = table_group_member(group, i);
         sources[i] = (struct source){&member->snapshot, {member->hold, member->hold}};
     }
-    census->now_ms = now_ms;
-    census->ledger = (struct ledger){.family = family,
-                                     .sources = sources,
-                                     .source_count = count,
-                                     .settle = settle,
-                                     .user = census};
-    TRY(ledger_run(&census->ledger));
-    const struct tally *tally = &census->ledger.tallies[AFTER];
-    bool is_sure = !census->ledger.is_unsure;
+    listing->now_ms = now_ms;
+    listing->file_set = (struct file_set){.group = group,
+                                          .sources = sources,
+                                          .source_count = count,
+                                          .settle = settle,
+                                          .user = listing};
+    TRY(file_set_run(&listing->file_set));
+    const struct tally *tally = &listing->file_set.tallies[AFTER];
+    bool is_sure = !listing->file_set.is_unsure;
     *out = (struct usage_numbers){
         .bytes = tally->bytes,
         .listed_ms = now_ms,
-        .listed_version = family->table.version,
-        .listed_files = census->files,
+        .listed_version = group->table.version,
+        .listed_files = listing->files,
         .is_unsure = !is_sure,
         .expirable = is_sure ? tally->expirable : 0,
-        .old_orphans = is_sure && family->may_delete ? census->old_orphans : 0,
-        .young_orphans = census->young_orphans,
+        .old_orphans = is_sure && group->may_delete ? listing->old_orphans : 0,
+        .young_orphans = listing->young_orphans,
         .outside = tally->outside,
-        .missing = u64_max(census->missing, census->ledger.lacks_list ? 1 : 0),
-        .has_beyond = census->ledger.has_beyond};
-    keep_shares(family, tally, out);
+        .missing = u64_max(listing->missing, listing->file_set.lacks_list ? 1 : 0),
+        .has_beyond = listing->file_set.has_beyond};
+    keep_shares(group, tally, out);
     return OK;
 }
 
 /* --- the rest of a warehouse --- */
 
 struct rest_page {
-    struct census_rest *rest;
+    struct listing_rest *rest;
     const struct object_page *page;
 };
 
 static status count_rest(struct catalog_context *context, void *user)
 {
     const struct rest_page *given = user;
-    struct census_rest *rest = given->rest;
+    struct listing_rest *rest = given->rest;
     enum catalog_occupant occupant = CATALOG_NOBODY;
     struct str folder = STR("");
     uint64_t table = 0;
@@ -210,7 +211,7 @@ static status take_rest(void *user, const struct object_page *page, struct arena
     return meter_read(given.rest->host, arena, given.rest->diag, count_rest, &given);
 }
 
-status census_of_rest(struct census_rest *rest, struct str folder)
+status listing_of_rest(struct listing_rest *rest, struct str folder)
 {
     return each_page(rest->host, rest->store, folder, take_rest, rest, rest->diag);
 }

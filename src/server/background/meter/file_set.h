@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * ledger.h - the files of some snapshots, each once, with the strongest reason to keep it. Each
+ * file_set.h - the files of some snapshots, each once, with the strongest reason to keep it. Each
  * file has that reason for two moments, so that one pass finds a difference.
  *
  * Memory is bounded. If the files do not fit, names are cut into slices by their hash, and the
  * manifests are read for each slice.
  */
-#include "server/background/meter/family.h"
+#include "server/background/meter/table_group.h"
 #include "state/usage/meters.h"
 
 enum { BEFORE, AFTER };
 struct source {
     const struct catalog_held *snapshot;
-    struct hold holds[2];
+    struct file_reason holds[2];
 };
 
-struct ledger_file {
+struct file_set_file {
     uint64_t hash; /* 0: the slot is free */
     uint64_t bytes;
-    struct hold holds[2];
+    struct file_reason holds[2];
     bool is_metadata;
     bool is_outside;
     bool is_others; /* it lies outside, and an older table counts it */
@@ -32,18 +32,18 @@ struct tally {
     uint64_t expirable, outside;
     uint64_t refs[OWNER_MANY + 1], graves[OWNER_MANY + 1];
 };
-void tally_add(struct tally *tally, const struct ledger_file *file, int moment,
+void tally_add(struct tally *tally, const struct file_set_file *file, int moment,
                enum usage_class class_, uint64_t bytes);
 
-struct ledger {
-    struct family *family;
+struct file_set {
+    struct table_group *group;
     const struct source *sources;
     size_t source_count;
     /* Leaves out the manifests that all sources have. Their files are in no other manifest of
      * these, so they make no difference. */
     bool only_differences;
     /* Called when a slice is whole, to fill `tallies`. NULL: with the sizes in the manifests. */
-    status (*settle)(struct ledger *ledger);
+    status (*settle)(struct file_set *file_set);
     void *user;
 
     struct tally tallies[2]; /* results */
@@ -52,12 +52,13 @@ struct ledger {
     bool has_beyond;         /* the table has files outside the warehouse */
     uint64_t slice, slice_count;
 
-    struct ledger_file *files;
+    struct file_set_file *files;
     size_t file_count, file_capacity;
     bool is_full;
 };
 /* The caller sets the members down to `user`, and the others to zero. Blocks. */
-status ledger_run(struct ledger *ledger);
+status file_set_run(struct file_set *file_set);
 
 /* For `settle`. *out_in_slice false: the file is for another call. NULL: no source has it. */
-struct ledger_file *ledger_find(const struct ledger *ledger, struct str file, bool *out_in_slice);
+struct file_set_file *file_set_find(const struct file_set *file_set, struct str file,
+                                    bool *out_in_slice);

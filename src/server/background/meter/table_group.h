@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * family.h - a table, and all snapshots that hold files in its folders, as the state has them.
+ * table_group.h - a table, and all snapshots that hold files in its folders, as the state has them.
  */
 #include "io/object_store/object.h"
 #include "replica/node/node.h"
@@ -28,29 +28,29 @@ enum rank {
     RANK_REF,
     RANK_HISTORY,
     RANK_EXPIRABLE,
-    RANK_NEIGHBOUR, /* another table in the same place */
+    RANK_SHARED_TABLE, /* another table in the same place */
     RANK_GRAVE,
     RANK_NONE
 };
 enum { OWNER_MANY = 255 };
-struct hold {
+struct file_reason {
     uint8_t rank;
     uint8_t owner; /* the place of a ref among the refs, or of a grave among the graves;
-                    * of a neighbour: 1 if it is older than the table */
+                    * of a shared table: 1 if it is older than the table */
 };
 
 struct member {
     struct catalog_held snapshot;
-    struct hold hold;
+    struct file_reason hold;
 };
 /* A metadata.json, or statistics. */
 struct loose_file {
     struct str location;
-    struct hold hold;
+    struct file_reason hold;
     bool is_version; /* a metadata.json of the table itself; the newest is the last */
 };
 
-struct family {
+struct table_group {
     struct meter_host *host;
     const struct catalog_warehouse *warehouse;
     struct arena *arena; /* for all below */
@@ -67,20 +67,20 @@ struct family {
     struct buf shared;  /* struct str: folders of write.*.path outside these */
     struct buf links;   /* uint64_t: where else it has files, as sharers.h names it */
     bool is_alone;      /* no other table lies in its folders */
-    bool has_neighbours;
+    bool has_shared_tables;
     bool may_delete;
     uint64_t orphans_older_than_ms; /* `tarn table orphans` would delete those; 0: none */
-    struct str asked_folder;        /* family_place's last question, and its answer */
+    struct str asked_folder;        /* table_group_place's last question, and its answer */
     uint64_t asked_table;
     char asked_text[1024];
 };
 /* The caller sets the members down to `diag`. Sets the others, but for `store`. With a name, the
  * snapshots that the table's rules would expire get RANK_EXPIRABLE, and orphans may be old. */
-status family_read(struct family *family, struct catalog_context *context, uint64_t id,
-                   const struct catalog_ident *name);
-static inline struct member *family_member(const struct family *family, size_t at)
+status table_group_read(struct table_group *group, struct catalog_context *context, uint64_t id,
+                        const struct catalog_ident *name);
+static inline struct member *table_group_member(const struct table_group *group, size_t at)
 {
-    return &BUF_ITEMS(family->members, struct member)[at];
+    return &BUF_ITEMS(group->members, struct member)[at];
 }
 
 enum place {
@@ -89,6 +89,6 @@ enum place {
     PLACE_FOREIGN  /* another table counts the file */
 };
 /* Of a canonical file in the warehouse. No snapshot of the state may be open. */
-status family_place(struct family *family, struct str file, enum place *out);
-/* Notes that the table itself has a file at that place, which family_place has just given. */
-void family_link(struct family *family, struct str file, enum place place);
+status table_group_place(struct table_group *group, struct str file, enum place *out);
+/* Notes that the table itself has a file at that place, which table_group_place has just given. */
+void table_group_link(struct table_group *group, struct str file, enum place place);

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * table_group.c - see table_group.h.
+ */
+#include "server/background/meter/table_group.h"
+
+#include "state/catalog/maintenance/retention.h"
+#include "state/catalog/removal/sharers.h"
+
+#include <stdlib.h>
+
+enum { ASK_BYTES_MAX = 16 << 20, EXPIRABLE_MAX = 1 << 20, LINKS_MAX = 1024 };
+
+status meter_go_on(struct meter_host *host, struct diag *diag)
+{
+    return host->go_on(host) ? OK : FAIL(diag, CANCELLED, "the measuring was stopped");
+}
+
+status meter_read(struct meter_host *host, struct arena *arena, struct diag *diag,
+                  meter_reader *reader, void *user)
+{
+    struct kv_snapshot *snapshot;
+    TRY(node_read_own(host->node, diag, &snapshot));
+    struct catalog_context context = {.view = &snapshot->reader,
+                                      .arena = arena,
+                                      .stamp = hlc_at_ms(node_log_time_ms(host->node)),
+                                      .options = host->options,
+                                      .diag = diag};
+    status result = reader(&context, user);
+    kv_snapshot_close(snapshot);
+    return result;
+}
+
+/* --- reading --- */
+
+static status take_loose(struct table_group *group, struct catalog_files *files,
+                         struct file_reason hold)
+{
+    for (;;) {
+        struct catalog_file file;
+        bool found = false;
+        TRY(catalog_files_next(files, group->diag, &file, &found));
+        if (!found)
+            return OK;
+        const struct loose_file loose = {arena_copy(group->arena, file.location), hold,
+                                         hold.rank == RANK_HISTORY &&
+                                             file.kind == CATALOG_FILE_METADATA};
+        if (loose.location.data == NULL)
+            return FAIL(group->diag, NOMEM, "no memory for the files of a table");
+        buf_append(&group->loose, &loose, sizeof(loose));
+    }
+}
+
+static status add_object(struct table_group *group, struct catalog_context *context,
+                         const struct catalog_holding *object, struct file_reason hold)
+{
+    const struct catalog_drop_job job = {.warehouse = object->warehouse, .object_id = object->id};
+    struct catalog_files *files = NULL;
+    struct buf snapshots;
+    buf_init(&snapshots, group->arena, SIZE_MAX);
+    TRY(catalog_held_snapshots(context, object, &snapshots));
+    for (size_t i = 0; i < BUF_COUNT(snapshots, struct catalog_held); i++) {
+        const struct member member = {BUF_ITEMS(snapshots, struct catalog_held)[i], hold};
+        buf_append(&group->members, &member, sizeof(member));
+    }
+    TRY(catalog_files_open(context->view, group->arena, &job, CATALOG_FILES_OTHER, group->diag,
+                           &files));
+    status result = take_loose(group, files, hold);
+    catalog_files_close(files);
+    TRY(result);
+    TRY(buf_finish(&group->loose, "the files of a table", group->diag));
+    return buf_finish(&group->members, "the snapshots of a table", group->diag);
+}
+
+static int compare_jobs(const void *a, const void *b)
+{
+    uint64_t left = ((const struct catalog_drop_job *)a)->object_id;
+    uint64_t right = ((const struct catalog_drop_job *)b)->object_id;
+    return (left > right) - (left < right);
+}
+
+static status add_relatives(struct table_group *group, struct catalog_context *context)
+{
+    const struct catalog_drop_job self = {.warehouse = group->table.warehouse,
+                                          .object_id = group->table.id};
+    struct catalog_drop_job *others;
+    size_t count = 0;
+    TRY(catalog_files_may_delete(context->view, group->arena, &self, group->diag,
+                                 &group->may_delete));
+    if (group->folders.size == 0)
+        return OK;
+    TRY(sharers_and_overlapping_tables(context->view, group->arena, &self, group->diag, &others,
+                                       &count));
+    qsort(others, count, sizeof(*others), compare_jobs);
+    for (size_t i = 0; i < count; i++) {
+        struct catalog_holding other;
+        struct file_reason hold = {RANK_SHARED_TABLE, others[i].object_id < self.object_id ? 1 : 0};
+        TRY(catalog_holding_get(context, self.warehouse, others[i].object_id, &other));
+        if (other.is_hive || other.standing == CATALOG_GONE)
+            continue;
+        if (other.is_expired) {
+            hold.rank = RANK_GRAVE;
+            hold.owner = (uint8_t)u64_min(BUF_COUNT(group->graves, uint64_t), OWNER_MANY);
+            buf_append(&group->graves, &other.id, sizeof(other.id));
+        }
+        group->has_shared_tables |= !str_eq(other.uuid, group->table.uuid) || !other.is_expired;
+        TRY(add_object(group, context, &other, hold));
+    }
+    return buf_finish(&group->graves, "the expired snapshots of a table", group->diag);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    int64_t left = *(const int64_t *)a;
+    int64_t right = *(const int64_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* A table whose rules cannot be read, or forbid it, expires nothing. */
+static void mark_expirable(struct table_group *group, struct catalog_context *context,
+                           const struct catalog_ident *name)
+{
+    struct catalog_expiry expiry;
+    if (group->own_count < 2 || group->table.is_followed ||
+        !is_ok(catalog_expiry_find(context, group->warehouse->name, name,
+                                   &(struct catalog_expiry_rules){.keep = 0},
+                                   u64_min(group->own_count, EXPIRABLE_MAX), &expiry))) {
+        diag_reset(context->diag);
+        return;
+    }
+    qsort(expiry.snapshots, expiry.snapshot_count, sizeof(int64_t), compare_ids);
+    for (size_t i = 0; i < group->own_count; i++)
+        if (bsearch(&table_group_member(group, i)->snapshot.id, expiry.snapshots,
+                    expiry.snapshot_count, sizeof(int64_t), compare_ids) != NULL)
+            table_group_member(group, i)->hold.rank = RANK_EXPIRABLE;
+}
+
+static void follow_retention(struct table_group *group, struct catalog_context *context,
+                             const struct catalog_ident *name)
+{
+    struct retention retention;
+    if (is_ok(retention_named(context, group->warehouse->name, name, &retention)) &&
+        retention_allows_orphan_search(&retention))
+        group->orphans_older_than_ms = retention.orphans_older_than_ms;
+    diag_reset(context->diag);
+    mark_expirable(group, context, name);
+}
+
+static void mark_heads(struct table_group *group)
+{
+    const struct catalog_head *refs = BUF_ITEMS(group->refs, struct catalog_head);
+    for (size_t i = 0; i < group->own_count; i++) {
+        struct member *member = table_group_member(group, i);
+        for (size_t ref = 0; ref < BUF_COUNT(group->refs, struct catalog_head); ref++)
+            if (refs[ref].snapshot == member->snapshot.id)
+                member->hold = (struct file_reason){
+                    RANK_REF, (uint8_t)(member->hold.rank == RANK_REF ? OWNER_MANY
+                                                                      : u64_min(ref, OWNER_MANY))};
+        if (member->snapshot.id == group->table.current)
+            member->hold = (struct file_reason){RANK_LIVE, 0};
+    }
+}
+
+status table_group_read(struct table_group *group, struct catalog_context *context, uint64_t id,
+                        const struct catalog_ident *name)
+{
+    struct buf *const lists[] = {&group->members, &group->refs,   &group->graves, &group->loose,
+                                 &group->folders, &group->shared, &group->links};
+    for (size_t i = 0; i < COUNTOF(lists); i++)
+        buf_init(lists[i], group->arena, SIZE_MAX);
+    TRY(catalog_holding_get(context, group->warehouse->id, id, &group->table));
+    TRY(catalog_own_folders(context, group->warehouse, id, &group->folders, &group->shared,
+                            &group->is_alone));
+    if (group->table.is_hive || group->table.standing == CATALOG_GONE)
+        return OK;
+    TRY(add_object(group, context, &group->table, (struct file_reason){RANK_HISTORY, 0}));
+    group->own_count = BUF_COUNT(group->members, struct member);
+    TRY(catalog_held_refs(context, &group->table, &group->refs));
+    group->orphans_older_than_ms = 0;
+    if (name != NULL)
+        follow_retention(group, context, name);
+    mark_heads(group);
+    return add_relatives(group, context);
+}
+
+/* --- places --- */
+
+static status ask_state(struct catalog_context *context, void *user)
+{
+    struct table_group *group = user;
+    enum catalog_occupant occupant;
+    return catalog_occupant_of(context, group->warehouse, group->asked_folder, &occupant,
+                               &group->asked_table);
+}
+
+static bool is_in(const struct buf *folders, struct str file)
+{
+    for (size_t i = 0; i < BUF_COUNT(*folders, struct str); i++) {
+        struct str folder = BUF_ITEMS(*folders, struct str)[i];
+        if (file.size > folder.size && file.data[folder.size] == '/' && str_starts(file, folder))
+            return true;
+    }
+    return false;
+}
+
+status table_group_place(struct table_group *group, struct str file, enum place *out)
+{
+    struct str folder =
+        str_slice(file, 0, (size_t)u64_max((uint64_t)(str_rfind(file, '/') + 1), 1) - 1);
+    *out = PLACE_OWN;
+    if (group->is_alone && is_in(&group->folders, file))
+        return OK;
+    if (group->asked_folder.size == 0 || !str_eq(folder, group->asked_folder)) {
+        struct arena arena;
+        arena_init(&arena, allocator_heap(), ASK_BYTES_MAX);
+        group->asked_folder = folder;
+        status asked = meter_read(group->host, &arena, group->diag, ask_state, group);
+        arena_deinit(&arena);
+        bool is_kept = is_ok(asked) && folder.size <= sizeof(group->asked_text);
+        group->asked_folder = (struct str){group->asked_text, is_kept ? folder.size : 0};
+        memcpy(group->asked_text, folder.data, group->asked_folder.size);
+        TRY(asked);
+    }
+    *out = group->asked_table == group->table.id ? PLACE_OWN
+           : group->asked_table == 0             ? PLACE_OUTSIDE
+                                                 : PLACE_FOREIGN;
+    return OK;
+}
+
+/* Thousands of tables may write to one shared folder, each files of its own. */
+void table_group_link(struct table_group *group, struct str file, enum place place)
+{
+    size_t count = BUF_COUNT(group->links, uint64_t);
+    if (place == PLACE_OWN || count == LINKS_MAX || is_in(&group->shared, file) ||
+        is_in(&group->folders, file))
+        return;
+    uint64_t other = place == PLACE_FOREIGN
+                         ? group->asked_table
+                         : sharers_folder(str_from_pos(file, group->warehouse->location.size));
+    while (count > 0 && BUF_ITEMS(group->links, uint64_t)[count - 1] != other)
+        count--;
+    if (count == 0)
+        buf_append(&group->links, &other, sizeof(other));
+}
