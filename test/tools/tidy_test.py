@@ -64,7 +64,7 @@ class Tidy(unittest.TestCase):
 
     def test_only_the_gate_deletes(self):
         call = "int n = store->ops->remove_many(store, files, 1, diag);\n"
-        self.assertIn("gate.h", self.check(call, path="src/server/background/publish/publisher.c")[0])
+        self.assertIn("gate.h", self.check(call, path="src/server/background/stores.c")[0])
         self.assertEqual(self.check(call, path="src/server/background/removal/delete_batch.c"), [])
 
     def test_members_comments_and_strings_are_not_calls(self):

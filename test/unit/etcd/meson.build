@@ -12,7 +12,8 @@ foreach name : ['kv', 'txn', 'history', 'lease', 'watch', 'contest']
 endforeach
 
 test('keyspace-fence',
-  executable('keyspace_fence_test', 'fence_test.c', dependencies: [keyspace_fixture_dep, cmocka_dep]),
+  executable('keyspace_fence_test', 'fence_test.c',
+    dependencies: [keyspace_fixture_dep, cmocka_dep]),
   suite: 'unit/etcd', timeout: 60)
 
 test('keyspace-long-keys',
