@@ -48,7 +48,7 @@
  *   C <wh:u32> y <ns:u64> <name>          policy (state/catalog/maintenance/policy.c)
  *   C <wh:u32> Y <id:u64> <type>          the policy of this type that is attached to the object
  *                                         (id 0: to the warehouse)
- *   C <wh:u32> h <name>                   webhook of the change feed (state/catalog/events/webhook.c)
+ *   C <wh:u32> h <name>                   webhook of the change feed (catalog/events/webhook.c)
  *   C <wh:u32> H <name>                   how far the webhook has come in the change feed
  *   C <wh:u32> P <name>                   pipeline: id, definition and sealed secrets (pipelines/)
  *   C <wh:u32> S <pipeline:u64>           its state, tasks and counters
