@@ -308,14 +308,9 @@ def of_sources() -> Inventory:
     named = {path.name: text for path, text in read.items()}
     found = [f"{verb} {path}" for verb, path in re.findall(
         r'^CATALOG_OP\(\w+, \w+, "(\w+)", "([^"]+)"\)', named["operations.def"], re.M)]
-    text = named["manage_route.c"]
-    tables = dict(re.findall(r"struct manage_route (\w+)\[\] = \{(.*?)\n\};", text, re.S))
-    for root, table in re.findall(r'\{"(/[^"]+)", (\w+), COUNTOF', text):
-        for form, methods in ((r'READ\(()"([^"]+)"', ["GET"]), (r'CHANGE\((\w+), "([^"]+)"', []),
-                              (r'(?:UPDATE\(|\{POST, )()"([^"]+)"', ["POST"]),
-                              (r'OBJECT\(()"([^"]+)"', ["GET", "POST"])):
-            found += [f"{method} {root}{path}" for verb, path in re.findall(form, tables[table])
-                      for method in methods or [verb]]
+    for root, api in re.findall(r'\{"(/[^"]+)", MANAGE_(\w+)\}', named["manage_route.c"]):
+        found += [f"{method} {root}{path}" for method, path in re.findall(
+            rf'^\w*ROUTE\({api}, (\w+), "([^"]+)"', named["routes.def"], re.M)]
     texts = "\n".join(read.values())
     events = set(re.findall(r'LOG\([^;]*?(?:DEBUG|INFO|WARN|ERROR),\s*"([a-z_.]+)"', texts))
     events |= set(re.findall(r'failure_event = "([a-z_.]+)"', texts))

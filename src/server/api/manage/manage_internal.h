@@ -15,10 +15,12 @@
 #include "state/catalog/events/webhook.h"
 
 enum { MANAGE_ANSWER_MAX = 64 << 20 };
+enum manage_api { MANAGE_OWN, MANAGE_POLARIS, MANAGE_POLICY };
 struct manage_call;
 
 /* What a route does. A read or a check fills the answer; a change is evaluated on the core. */
 struct manage_route {
+    enum manage_api api;
     enum http_method method;
     const char *path; /* behind its root; {w}, {ns}, {t}, {v} stand for segments */
     enum access_rule_id rule;
@@ -122,94 +124,19 @@ status manage__check_work(struct manage_call *call, const struct jobs_work *work
 /* The stored name of the worker in the path. */
 status manage__worker_name(struct manage_call *call, struct jobs_context *context, struct str *out);
 
-/* manage_access.c */
-status manage__access_status(struct manage_call *call);
-status manage__access_switch(struct manage_call *call);
-status manage__access_init(struct manage_call *call);
-status manage__logins(struct manage_call *call);
-status manage__whoami(struct manage_call *call);
-status manage__token_prepare(struct manage_call *call);
-status manage__token_create(struct manage_call *call);
-status manage__tokens(struct manage_call *call);
-status manage__token_revoke(struct manage_call *call);
-status manage__tenants(struct manage_call *call);
-status manage__roles(struct manage_call *call);
-status manage__access_change(struct manage_call *call);
-status manage__grants(struct manage_call *call);
-status manage__explain(struct manage_call *call);
-status manage__who_can(struct manage_call *call);
-status manage__audit(struct manage_call *call);
-
 /* manage_warehouse.c */
-status manage__info(struct manage_call *call);
 typedef void manage_warehouse_fn(struct json_writer *w, const struct catalog_warehouse *warehouse);
 /* Answers {name: [every warehouse as `row` writes it]}. */
 status manage__warehouses(struct manage_call *call, const char *name, manage_warehouse_fn *row);
-status manage__warehouse_list(struct manage_call *call);
-status manage__warehouse_show(struct manage_call *call);
-status manage__warehouse_prepare_create(struct manage_call *call);
-status manage__warehouse_prepare_update(struct manage_call *call);
-status manage__warehouse_change(struct manage_call *call, struct catalog_context *context);
-status manage__warehouse_drop(struct manage_call *call, struct pipelines_context *context);
-/* manage_owner.c */
-status manage__ownership(struct manage_call *call);
-status manage__ownership_tables(struct manage_call *call);
-status manage__take_over(struct manage_call *call, struct catalog_context *context);
-/* manage_files.c */
-status manage__files_why(struct manage_call *call);
-status manage__files_restored(struct manage_call *call);
-status manage__files_restore(struct manage_call *call, struct catalog_context *context);
-status manage__files_release(struct manage_call *call, struct catalog_context *context);
 
 /* manage_borrowers.c */
 /* Whether the caller may see the names of a warehouse's tables. */
 status manage__may_name(struct manage_call *call, struct catalog_context *context,
                         uint32_t warehouse, bool *out);
-status manage__borrowers(struct manage_call *call);
-status manage__borrower_revoke(struct manage_call *call, struct catalog_context *context);
-/* manage_polaris.c */
-status manage__polaris_list(struct manage_call *call);
-status manage__polaris_show(struct manage_call *call);
-status manage__polaris_prepare(struct manage_call *call);
-status manage__polaris_create(struct manage_call *call, struct catalog_context *context);
 /* manage_storage.c: merges the profile of a request into the present one (NULL: none), separates
  * and seals its secrets, and stores it in call->wanted. */
 status manage__storage(struct manage_call *call, const struct catalog_warehouse *present,
                        struct str location);
-/* manage_tabular.c */
-status manage__dropped_list(struct manage_call *call);
-status manage__undrop(struct manage_call *call, struct catalog_context *context);
-status manage__expire(struct manage_call *call, struct catalog_context *context);
-status manage__purges(struct manage_call *call);
-status manage__protection(struct manage_call *call);
-status manage__protect(struct manage_call *call, struct catalog_context *context);
-status manage__warehouse_protection(struct manage_call *call);
-status manage__warehouse_protect(struct manage_call *call, struct catalog_context *context);
-/* manage_jobs.c: jobs, tasks, workers and pools; {n} is in call->ident.name */
-status manage__jobs(struct manage_call *call);
-status manage__job(struct manage_call *call);
-status manage__job_define(struct manage_call *call, struct jobs_context *context);
-status manage__job_drop(struct manage_call *call, struct jobs_context *context);
-status manage__job_run(struct manage_call *call, struct jobs_context *context);
-status manage__job_pause(struct manage_call *call, struct jobs_context *context);
-status manage__job_resume(struct manage_call *call, struct jobs_context *context);
-status manage__tasks(struct manage_call *call);
-status manage__task(struct manage_call *call);
-status manage__task_logs(struct manage_call *call);
-status manage__task_say(struct manage_call *call, struct jobs_context *context);
-status manage__task_submit(struct manage_call *call, struct jobs_context *context);
-status manage__task_cancel(struct manage_call *call, struct jobs_context *context);
-status manage__task_forget(struct manage_call *call, struct jobs_context *context);
-status manage__task_retry(struct manage_call *call, struct jobs_context *context);
-status manage__task_checkpoint(struct manage_call *call, struct jobs_context *context);
-status manage__task_complete(struct manage_call *call, struct jobs_context *context);
-status manage__task_fail(struct manage_call *call, struct jobs_context *context);
-status manage__workers(struct manage_call *call);
-status manage__worker_register(struct manage_call *call, struct jobs_context *context);
-status manage__worker_heartbeat(struct manage_call *call, struct jobs_context *context);
-status manage__worker_claim(struct manage_call *call, struct jobs_context *context);
-status manage__pool(struct manage_call *call, struct jobs_context *context);
-status manage__weight(struct manage_call *call, struct jobs_context *context);
 /* manage_logs.c: stores the log lines of a task that a request has; `said` NULL: none. FENCED,
  * NOT_FOUND. */
 status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
@@ -218,51 +145,21 @@ status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
 status manage__say_all(struct jobs_context *context, const struct json *logs);
 /* Writes the log lines of a task as an answer. */
 status manage__write_said(struct jobs_context *context, uint64_t task, struct buf *out);
-/* manage_unneeded.c */
-status manage__task_sources(struct manage_call *call, struct jobs_context *context);
-status manage__task_unneeded(struct manage_call *call, struct jobs_context *context);
-/* manage_webhook.c; {n} is in call->ident.name */
-status manage__webhooks(struct manage_call *call);
-status manage__webhook(struct manage_call *call);
-status manage__webhook_prepare(struct manage_call *call);
-status manage__webhook_create(struct manage_call *call, struct catalog_context *context);
-status manage__webhook_pause(struct manage_call *call, struct catalog_context *context);
-status manage__webhook_resume(struct manage_call *call, struct catalog_context *context);
-status manage__webhook_delete(struct manage_call *call, struct catalog_context *context);
-/* manage_pipeline.c; {n} is in call->ident.name */
-status manage__pipelines(struct manage_call *call);
-status manage__pipeline(struct manage_call *call);
+/* manage_pipeline.c */
 /* Whether the definition in the body names an address that is plainly not public. */
 bool manage__pipeline_is_private(const struct manage_call *call);
-status manage__pipeline_prepare(struct manage_call *call);
-status manage__pipeline_create(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_replace(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_delete(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_pause(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_resume(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_rewind(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_replay(struct manage_call *call, struct pipelines_context *context);
-status manage__pipeline_report(struct manage_call *call, struct pipelines_context *context);
-/* manage_policy.c; {n} is in call->ident.name */
-status manage__policies(struct manage_call *call);
-status manage__policy(struct manage_call *call);
-status manage__policy_create(struct manage_call *call, struct catalog_context *context);
-status manage__policy_update(struct manage_call *call, struct catalog_context *context);
-status manage__policy_drop(struct manage_call *call, struct catalog_context *context);
-status manage__policy_attach(struct manage_call *call, struct catalog_context *context);
-status manage__policy_detach(struct manage_call *call, struct catalog_context *context);
-status manage__policies_applicable(struct manage_call *call);
-/* manage_advice.c */
-status manage__advice(struct manage_call *call);
-/* manage_delta.c */
-status manage__delta_log(struct manage_call *call);
-/* manage_conditions.c */
-status manage__conditions(struct manage_call *call);
-/* ../cost/ */
-status manage__cost(struct manage_call *call);
-status manage__cost_focus(struct manage_call *call);
-status manage__cost_columns(struct manage_call *call);
-status manage__prices(struct manage_call *call);
-status manage__prices_set(struct manage_call *call, struct catalog_context *context);
-/* manage_validate.c */
-status manage__validate(struct manage_call *call);
+
+/* The handlers. Several routes may have the same one, which is then declared several times. */
+typedef status manage_READ(struct manage_call *call);
+typedef manage_READ manage_READ_LOCAL, manage_CHECK, manage_CHECK_ON_LEADER, manage_ACCESS;
+typedef status manage_CATALOG(struct manage_call *call, struct catalog_context *context);
+typedef status manage_JOBS(struct manage_call *call, struct jobs_context *context);
+typedef status manage_PIPELINES(struct manage_call *call, struct pipelines_context *context);
+#define ROUTE(api, method, path, rule, kind, handler) manage_##kind handler;
+#define PREPARED_ROUTE(api, method, path, rule, kind, handler, prepare)                            \
+    manage_##kind handler;                                                                         \
+    manage_READ prepare;
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls"
+#include "server/api/manage/routes.def"
+#pragma GCC diagnostic pop

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_registry.c - see manage_registry.h.
+ * manage_registry.c - keeps the password in the URL of a schema registry secret.
  */
 #include "server/api/manage/manage_registry.h"
 
