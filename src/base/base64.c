@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * base64.c - see base64.h.
+ * base64.c - encodes and decodes base64 (RFC 4648).
  */
 #include "base/base64.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hex.c - see hex.h.
+ * hex.c - writes bytes as hexadecimal digits.
  */
 #include "base/hex.h"
 

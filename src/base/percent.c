@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * percent.c - see percent.h.
+ * percent.c - encodes and decodes the percent escapes of URLs and forms.
  */
 #include "base/percent.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * property.c - see property.h.
+ * property.c - reads the values of properties as booleans and numbers.
  */
 #include "base/property.h"
 

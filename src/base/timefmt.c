@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * timefmt.c - see timefmt.h.
+ * timefmt.c - converts between Unix times and calendar text.
  */
 #include "base/timefmt.h"
 

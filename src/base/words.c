@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * words.c - see words.h.
+ * words.c - formats counts, sizes, times and money for people to read.
  */
 #include "base/words.h"
 
