@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * audit.c - see audit.h.
+ * audit.c - writes and reads the audit log, whose records are chained by hashes.
  *
  * Row A l <sequence>: the record's text. Row A L: {first u64le, last u64le, hash of the last record
  * as 64 hexadecimal digits}.
@@ -114,7 +114,8 @@ static status store(struct access_context *access, const struct audit_options *o
     struct buf value;
     TRY(access__put(access, &key, record));
     for (int i = 0; i < REMOVED_MAX && head->last - head->first >= options->records_max; i++) {
-        key = record_key(head->first++); /* L2 */
+        /* Each new record removes a few of the oldest, so the log stays bounded (L2). */
+        key = record_key(head->first++);
         TRY(access__delete(access, &key));
     }
     ASSERT(head->first <= head->last);
@@ -166,7 +167,7 @@ status audit_read(struct access_context *access, uint64_t after, size_t max, str
         struct str record = {"", 0};
         bool found = false;
         TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &record, &found));
-        if (!found) /* L1 */
+        if (!found) /* The log has no gaps, so a missing record means damage (L1). */
             return FAIL(access->catalog.diag, CORRUPT, "audit record %" PRIu64 " is missing",
                         after);
         buf_str(answer, count > 0 ? STR(",") : STR(""));

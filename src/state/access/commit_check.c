@@ -369,7 +369,8 @@ static status check_update(struct commit *commit, const struct json *update)
     if (is_schema && access_is_of_pipeline(commit->access, commit->object) &&
         commit->access->pipeline->pipeline.definition.evolves)
         return need(commit, PRIVILEGE_ALTER | PRIVILEGE_MAINTAIN);
-    return need(commit, PRIVILEGE_ALTER); /* U1 */
+    /* All other updates need `alter`, including unknown ones that the catalog will refuse (U1). */
+    return need(commit, PRIVILEGE_ALTER);
 }
 
 status access_check_updates(struct access_context *access, const struct access_object *object,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * condition.c - see condition.h.
+ * condition.c - reads, writes and evaluates the conditions of grants and forbids.
  */
 #include "state/access/condition.h"
 

@@ -31,8 +31,8 @@ static status holds(struct access_context *access, struct walk *walk,
     const struct condition *condition = &statement->condition;
     const struct access_object *object = walk->object;
     struct str value = {"", 0};
-    *out = condition_admits(condition, access->now_ms, access->caller->address,
-                            statement->forbids); /* D6 */
+    /* A forbid for a network also applies when the client's address is unknown (D6). */
+    *out = condition_admits(condition, access->now_ms, access->caller->address, statement->forbids);
     if (!*out || condition->property.size == 0)
         return OK;
     bool is_view = object->kind == ACCESS_VIEW;
@@ -54,7 +54,8 @@ static status visit_row(struct access_context *access, struct walk *walk,
     TRY(access__grant_open(value, access->catalog.diag, &row));
     while (access__grant_next(&row, &statement)) {
         bool is_valid = false;
-        if (walk->is_doubtful && !statement.forbids) /* D6 */
+        /* If the client only might have this group or role, just its forbids count (D6). */
+        if (walk->is_doubtful && !statement.forbids)
             continue;
         statement.privileges &= statement.forbids ? (uint32_t)PRIVILEGES_ALL : reaching;
         if (walk->is_for_sight && !statement.forbids)
@@ -150,7 +151,7 @@ status access_is_stopped(struct access_context *access, bool *out)
     return visit_level(access, &walk, ACCESS_THE_SERVER);
 }
 
-/* D4 */
+/* A tenant's user is forbidden everything in warehouses outside that tenant (D4). */
 static status is_walled_off(struct access_context *access, const struct access_object *object,
                             bool *out)
 {
@@ -195,7 +196,7 @@ static void keep_piece(struct buf *pieces, const struct access_object *on, uint3
     buf_append(pieces, &piece, sizeof(piece));
 }
 
-/* D5 */
+/* Several grants may cover a range of keys together, though none covers it alone (D5). */
 static status join_pieces(struct sum *sum, struct diag *diag)
 {
     struct key_piece *pieces = (void *)sum->pieces.data;
@@ -243,7 +244,8 @@ status access_held(struct access_context *access, const struct access_object *ob
         TRY(join_pieces(&sum, access->catalog.diag));
     TRY(is_walled_off(access, object, &is_foreign));
     sum.forbidden |= is_foreign ? (uint32_t)PRIVILEGES_ALL : 0;
-    uint32_t forbidden = privileges_including(sum.forbidden); /* D2 */
+    /* A forbid overrides every grant, wherever on the object's path it is set (D2). */
+    uint32_t forbidden = privileges_including(sum.forbidden);
     /* A forbid that stops `write` leaves no way to change keys. */
     forbidden |= (forbidden & PRIVILEGE_WRITE) != 0 ? (uint32_t)PRIVILEGE_MODIFY : 0;
     uint32_t privileges = privileges_included(sum.granted) & ~forbidden;
@@ -321,7 +323,7 @@ void access__reason(struct buf *buf, const struct access_context *access,
         buf_str(buf, STR(": owners inside a managed namespace do not have it"));
 }
 
-/* D3 */
+/* A hidden object fails like an absent one, so the error does not reveal that it exists (D3). */
 static status hide(struct access_context *access, const struct access_object *object)
 {
     struct access_object warehouse = object->depth > 0 ? access__above(object, 1) : *object;

@@ -39,7 +39,7 @@ static status edit_open(struct access_context *access, const struct access_objec
     return found ? edit_read(access, value, out) : OK;
 }
 
-/* G2 */
+/* With these rows, one read tells whether a subject has a grant inside a namespace (G2). */
 static status link(struct access_context *access, const struct access_object *object,
                    struct str subject, bool is_wanted)
 {
@@ -65,7 +65,8 @@ static status edit_store(struct access_context *access, const struct access_obje
     if (edit->count == 0)
         return access__delete(access, &key);
     TRY(access__subject_get(access, subject, &row));
-    if ((row.places & access__place(object->kind)) == 0) { /* G3 */
+    /* The subject's row must list each kind of object on which it has grants (G3). */
+    if ((row.places & access__place(object->kind)) == 0) {
         row.places |= access__place(object->kind);
         TRY(access__subject_put(access, subject, &row));
     }

@@ -249,8 +249,8 @@ status access__keys_read(struct access_context *access, struct str type, const s
     struct str usual = name_of(access->catalog.arena, out);
     if (str_is(type, types[form_of(out)]) && str_eq(name, usual))
         return OK;
-    return FAIL(diag, INVALID, "write these keys as: %s %.*s", types[form_of(out)], /* K1 */
-                STR_ARG(usual));
+    /* Only one spelling is accepted, so that a revocation finds its grant (K1). */
+    return FAIL(diag, INVALID, "write these keys as: %s %.*s", types[form_of(out)], STR_ARG(usual));
 }
 
 void access__keys_write(struct json_writer *w, const struct access_object *keys)

@@ -76,7 +76,8 @@ static status find_similar(struct access_context *access, struct str provider, s
         if (other.data == NULL)
             return FAIL(access->catalog.diag, NOMEM, "could not check a subject: no memory");
         TRY(is_in_use(access, other, &is_told));
-        if (is_told) /* M1 */
+        /* A suggestion reveals a subject, so it needs the right to list its grants (M1). */
+        if (is_told)
             TRY(access__manages(access, other, PRIVILEGE_GRANT | PRIVILEGE_AUDIT, &is_told));
         if (is_told)
             *out = other;
@@ -160,7 +161,8 @@ static status check_tenant(struct access_context *access, struct str subject)
     bool is_told = false;
     if (name.size == 0)
         return OK;
-    TRY(access__manages(access, STR(""), PRIVILEGE_GRANT | PRIVILEGE_AUDIT, &is_told)); /* M1 */
+    /* A refusal reveals that the tenant does not exist, which not everyone may learn (M1). */
+    TRY(access__manages(access, STR(""), PRIVILEGE_GRANT | PRIVILEGE_AUDIT, &is_told));
     if (is_told)
         TRY(access__tenant_find(access, name, &tenant));
     if (!is_told || tenant.exists)
@@ -197,7 +199,8 @@ status access__mistakes_check(struct access_context *access, struct mistakes *mi
     if (str_find(parts.name, '~') >= 0)
         (void)str_split(&parts.name, '~', &parts.provider);
     TRY(check_tenant(access, subject));
-    TRY(access_may_name(access, subject, &may_name)); /* M1 */
+    /* A refusal reveals whether a subject exists, so it depends on who is asking (M1). */
+    TRY(access_may_name(access, subject, &may_name));
     if (parts.provider.size > 0 && (may_name || access_tenant_in(subject).size == 0))
         return check_provider(access, mistakes, subject, &parts, forbids);
     if (may_name)

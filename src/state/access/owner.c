@@ -69,7 +69,8 @@ static status read_facts(const struct catalog_context *catalog, const struct job
     (void)json_as_str(json_get(facts, "address"), &out->address);
     (void)json_as_u64(json_get(facts, "until-ms"), &out->expires_ms);
     (void)json_as_bool(json_get(facts, "named"), &out->is_named_user);
-    if (str_find(out->user, '~') >= 0 && hlc_ms(catalog->stamp) >= out->expires_ms) /* O2 */
+    /* Once its token has expired, the owner may have joined any group of its provider (O2). */
+    if (str_find(out->user, '~') >= 0 && hlc_ms(catalog->stamp) >= out->expires_ms)
         out->unknown_groups = STR("tarn cannot tell which groups an owner joins");
     return OK;
 }

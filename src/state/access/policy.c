@@ -203,7 +203,8 @@ status access_policy_write(const struct access_scope *scope, struct arena *arena
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
         return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");
-    write_statements(&buf, arena, scope, ends_in_uuid(scope->prefix)); /* A2 */
+    /* Only a folder that ends in a UUID is named without "/", as others could be files (A2). */
+    write_statements(&buf, arena, scope, ends_in_uuid(scope->prefix));
     if (buf.failed == STATUS_TOO_LARGE) /* Iceberg's clients do not need the name */
         write_statements(&buf, arena, scope, false);
     if (buf.failed == STATUS_TOO_LARGE)

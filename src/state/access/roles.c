@@ -116,7 +116,8 @@ status access_role_set_member(struct access_context *access, struct str role, st
         return set_member(access, role, subject, false);
     TRY(access_role_must_exist(access, subject));
     TRY(access__subjects_collect(&probe, &role, 1));
-    if (access__subjects_have(&probe, subject)) /* R3 */
+    /* A role must not become a member of itself, even through other roles (R3). */
+    if (access__subjects_have(&probe, subject))
         return FAIL(access->catalog.diag, ILLEGAL_ARGUMENT,
                     "%.*s cannot be a member of %.*s: it would be a member of itself",
                     STR_ARG(subject), STR_ARG(role));
@@ -154,7 +155,8 @@ status access_role_drop(struct access_context *access, struct str role)
     TRY(access__exists(access, &key, &exists));
     if (!exists)
         return OK;
-    TRY(access__grants_each(access, ACCESS_THE_SERVER, role, remove_grants, &role)); /* R2 */
+    /* Grants and members go too, so that a new role with this name inherits none (R2). */
+    TRY(access__grants_each(access, ACCESS_THE_SERVER, role, remove_grants, &role));
     TRY(access__each(access, &subjects, leave, &role));
     TRY(access__subject_put(access, role, &(const struct subject_row){.places = 0}));
     return access__delete(access, &key);

@@ -80,7 +80,8 @@ bool access__subjects_have(const struct access_context *access, struct str name)
 
 static status add(struct access_context *access, struct str name, size_t *capacity)
 {
-    if (access->subject_count == SUBJECTS_MAX) /* S1 */
+    /* The request is refused, since a subject that was left out could have a forbid (S1). */
+    if (access->subject_count == SUBJECTS_MAX)
         return FAIL(access->catalog.diag, DENIED, "a user can have at most %d groups and roles",
                     SUBJECTS_MAX);
     if (!ARENA_GROW(access->catalog.arena, access->subjects, access->subject_count, *capacity))
@@ -126,7 +127,8 @@ static status add_doubtful(struct access_context *access, struct doubt *doubt, s
                            const struct subject_row *row)
 {
     const struct access_subject subject = {name, row->places};
-    if (++access->doubtful_count > DOUBTFUL_MAX) /* S1 */
+    /* The request is refused, since skipping a group or role could miss a forbid (S1). */
+    if (++access->doubtful_count > DOUBTFUL_MAX)
         return access__tell_doubt(access, FAIL(access->catalog.diag, DENIED,
                                                "cannot check the forbids of more than %d groups "
                                                "and roles",

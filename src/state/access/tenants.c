@@ -20,7 +20,8 @@ struct str access_tenant_in(struct str subject)
 {
     ptrdiff_t slash = str_find(subject, '/');
     ptrdiff_t tilde = str_find(subject, '~');
-    if (slash < 0 || (tilde >= 0 && tilde < slash)) /* T3 */
+    /* A slash after the '~' is the provider's choice, so it names no tenant (T3). */
+    if (slash < 0 || (tilde >= 0 && tilde < slash))
         return STR("");
     subject.size = (size_t)slash;
     return str_from_pos(subject, (size_t)(str_find(subject, ':') + 1));
@@ -121,7 +122,7 @@ status access_tenant_create(struct access_context *access, struct str name)
     TRY(access__exists(access, &key, &was_used));
     if (tenant.exists)
         return OK;
-    if (was_used) /* T1 */
+    if (was_used) /* Reusing the name would revive the old tenant's tokens and grants (T1). */
         return FAIL(access->catalog.diag, ALREADY_EXISTS,
                     "a dropped tenant had the name %.*s; choose another one", STR_ARG(name));
     return kv_put(access->catalog.batch, key_str(&key), STR("{}"), access->catalog.diag);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tokens.c - see tokens.h.
+ * tokens.c - creates, checks, lists and revokes tarn's own access tokens.
  *
  * Row A t <id>: {format u8 = 1, hash, created varint, expires varint, user, description}; every
  * text is {size varint, bytes}. The id is the first 8 bytes of the hash. Row A c: "on" or "off".

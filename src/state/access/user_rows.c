@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * user_rows.c - see user_rows.h.
+ * user_rows.c - reads and discards the rows of users that were added through etcd's API.
  */
 #include "state/access/user_rows.h"
 
@@ -67,7 +67,8 @@ status access__user_of_certificate(struct access_context *access, struct str sub
     const struct str start = STR("user:cert~");
     struct user user;
     bool found = false;
-    if (access->is_initialized /* U2 */ && str_starts(subject, start) && str_find(subject, '/') < 0)
+    /* A certificate maps to a stored user only once there is an administrator (U2). */
+    if (access->is_initialized && str_starts(subject, start) && str_find(subject, '/') < 0)
         TRY(users__get(access, str_from_pos(subject, start.size), &user, &found));
     *out = found && (user.no_password || is_named_caller(access->caller, subject)) ? user.subject
                                                                                    : STR("");
@@ -94,7 +95,7 @@ static status discard(struct access_context *access, void *prefix, struct str re
     return access__delete(access, &key);
 }
 
-/* U2 */
+/* Users and roles older than the first administrator must not remain as a way in (U2). */
 status access__users_discard(struct access_context *access)
 {
     static const enum key_access_kind kinds[] = {KEY_ACCESS_USER,   KEY_ACCESS_TOKEN,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * users.c - see users.h.
+ * users.c - maps the users and roles of etcd's Auth service to tarn's access control.
  *
  * U1  A user with a password has exactly one token for it, unless somebody has revoked that.
  * U2  What was made before there was an administrator counts only if users_enable makes the first
@@ -47,7 +47,8 @@ static status user_put(struct access_context *access, struct str name, const str
     buf_byte(&row, (char)user->password.cost);
     buf_text(&row, user->password.salt);
     buf_text(&row, user->password.token_hash);
-    if (user->password.token_hash.size > 0) /* U1 */
+    /* A password works through its token, so the two are stored together (U1). */
+    if (user->password.token_hash.size > 0)
         TRY(access__token_of_password(access, user->subject, user->password.token_hash));
     return access__put(access, &key, &row);
 }
@@ -217,7 +218,8 @@ status users_set_password(struct access_context *access, const struct users_requ
     TRY(find_user(access, request->user, answer, &user));
     if (user.no_password)
         return OK;
-    if (user.password.token_hash.size > 0) /* U1 */
+    /* The token of the old password must stop working (U1). */
+    if (user.password.token_hash.size > 0)
         TRY(access__token_remove(access, user.password.token_hash));
     user.password = request->password;
     return user_put(access, request->user, &user);
@@ -249,7 +251,8 @@ static status create_role(struct access_context *access, struct str role)
     TRY(access_role_create(access, role));
     if (!str_is(role, "role:root"))
         return OK;
-    users__describe(access, "and grant own on the server to role", STR("root")); /* U3 */
+    /* The name `root` gives no privileges, so the role needs an explicit grant (U3). */
+    users__describe(access, "and grant own on the server to role", STR("root"));
     return access__grants_add(access, ACCESS_THE_SERVER, role, &own);
 }
 

@@ -68,7 +68,8 @@ status access_view_author(struct access_context *access, const struct catalog_re
     struct access_held held;
     *out = STR("");
     TRY(access_held(access, ACCESS_THE_SERVER, &held));
-    if (request->view_count == 0 || (held.privileges & PRIVILEGE_DELEGATE) == 0) /* V1 */
+    /* The server reads no SQL, so it trusts a chain of views only with `delegate` (V1). */
+    if (request->view_count == 0 || (held.privileges & PRIVILEGE_DELEGATE) == 0)
         return OK;
     TRY(access_find(access, object, ACCESS_VIEW, &request->views[0], &view));
     TRY(access_held(access, &view, &held));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * work.c - see work.h.
+ * work.c - decides which privileges jobs and tasks need, and who may see or run them.
  *
  * K1  Work of a built-in kind belongs to its table: `maintain` there shows it and lets a worker
  *     take it. `work` alone does neither. The same holds for a pipeline's task and its warehouse.
@@ -149,7 +149,7 @@ status access_work_scope(struct access_context *access, const struct jobs_work *
 
 /* --- checks --- */
 
-/* K4 */
+/* The grants above a table count even if it does not exist, so a job may be older than it (K4). */
 static status need_each(struct access_context *access, const struct access_object *object,
                         uint32_t set)
 {
@@ -273,7 +273,7 @@ status access_maintains_all(struct access_context *access, struct str tenant, bo
     return has(access, ACCESS_THE_SERVER, PRIVILEGE_MAINTAIN, out);
 }
 
-/* K2 */
+/* A tenant's work needs `work` on the server, and is closed to users of other tenants (K2). */
 status access_reaches_tenant(struct access_context *access, struct str tenant, bool *out)
 {
     struct str own = STR("");
@@ -322,7 +322,8 @@ status access_admits_task(struct access_context *access, const struct jobs_task 
     *out = !access->is_enforced;
     if (*out)
         return OK;
-    if (task->is_endless || access_work_is_builtin(work->kind)) { /* K1 */
+    /* Built-in work is judged by its table, and a pipeline's task by its warehouse (K1). */
+    if (task->is_endless || access_work_is_builtin(work->kind)) {
         TRY(access_work_tenant(access, &own));
         /* The warehouse may have been another tenant's when the task was made. */
         bool is_foreign = own.size > 0 && tenant_of(work).size > 0 && !str_eq(own, tenant_of(work));
@@ -331,7 +332,8 @@ status access_admits_task(struct access_context *access, const struct jobs_task 
     TRY(access_reaches_tenant(access, tenant_of(work), out));
     if (!*out || !jobs_name_is_reserved(work->unique))
         return OK;
-    return has_on_scope(access, work, PRIVILEGE_DESCRIBE, out); /* K3 */
+    /* The input names a table, so the caller must be allowed to know that table (K3). */
+    return has_on_scope(access, work, PRIVILEGE_DESCRIBE, out);
 }
 
 static bool is_owner(const struct access_context *access, const struct jobs_work *work)
@@ -346,7 +348,8 @@ status access_shows_task(struct access_context *access, const struct jobs_task *
     if (*out || !is_owner(access, &task->work))
         return OK;
     *out = !jobs_name_is_reserved(task->work.unique);
-    return *out ? OK : has_on_scope(access, &task->work, PRIVILEGE_DESCRIBE, out); /* K3 */
+    /* If tarn has put a table into the input, even the owner needs `describe` on it (K3). */
+    return *out ? OK : has_on_scope(access, &task->work, PRIVILEGE_DESCRIBE, out);
 }
 
 status access_shows_job(struct access_context *access, const struct jobs_definition *definition,

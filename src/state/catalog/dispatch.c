@@ -143,7 +143,8 @@ static status run_and_record(struct catalog_context *context, const struct catal
     if (is_ok(result))
         return OK;
     kv_batch_rewind(context->batch, mark);
-    ASSERT(kv_batch_mark(context->batch) == mark); /* D1 */
+    /* A failed request must leave none of its changes in the batch (D1). */
+    ASSERT(kv_batch_mark(context->batch) == mark);
     if (result.code == STATUS_COMMIT_FAILED)
         made->follows = append__follows(context, request, warehouse);
     if (made->follows != 0 || !keyed || !idempotency__is_final(result))

@@ -323,7 +323,7 @@ static status refusal_replay(struct catalog_context *context, const struct json 
                      __LINE__, "%.*s", STR_ARG(message));
 }
 
-/* I2 */
+/* A key is bound to one request, or a different request could be lost without an error (I2). */
 static bool is_record_of(const struct json *record, const struct catalog_request *request)
 {
     char fingerprint[FINGERPRINT_TEXT];

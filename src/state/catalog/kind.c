@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kind.c - see kind.h.
+ * kind.c - describes the kinds of named objects in the catalog.
  */
 #include "state/catalog/kind.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lookup.c - see lookup.h.
+ * lookup.c - resolves names and interprets parts of requests for access control.
  */
 #include "state/catalog/lookup.h"
 

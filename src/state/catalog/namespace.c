@@ -119,7 +119,7 @@ OPERATION(operation__namespace_exists)
     return OK;
 }
 
-/* S2 */
+/* Dropping a namespace that still has contents would leave their rows unreachable (S2). */
 static status must_be_empty(struct catalog_context *context, uint32_t warehouse, uint64_t id,
                             struct str dotted)
 {

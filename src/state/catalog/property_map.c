@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * property_map.c - see property_map.h.
+ * property_map.c - holds the properties of a table or view while they are edited.
  */
 #include "state/catalog/property_map.h"
 

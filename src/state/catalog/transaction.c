@@ -154,7 +154,7 @@ struct effects {
     size_t await_count;
     struct catalog_commit *commits;
     size_t commit_count;
-    bool had_happened; /* X4 */
+    bool had_happened; /* The request repeats a transaction that was already committed (X4). */
 };
 
 /* Applies all changes of one table, which are next to each other and in order. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * owned.c - see owned.h.
+ * owned.c - checks a worker's commands against the privileges of the task's owner.
  *
  * W1  A request under a task's fence is allowed only if the task's owner could have sent it. A
  *     pipeline's own table properties are the exception: for them its owner needs only `write`.
@@ -173,7 +173,7 @@ status owned__check_request(const struct command *command, struct command_contex
     struct jobs_task task;
     bool is_replay = false;
     TRY(was_answered(context, request, &is_replay));
-    if (is_replay) /* W3 */
+    if (is_replay) /* A replay is not checked again, since its change has happened (W3). */
         return OK;
     TRY(jobs_get_own_task(&context->jobs, command->fence.task, &task));
     if (task.state != JOBS_RUNNING || task.fence != command->fence.fence)
@@ -181,18 +181,19 @@ status owned__check_request(const struct command *command, struct command_contex
     access->owner = task.work.owner.user;
     access->effect = access_effect_of_request(request);
     const struct jobs_kind *kind = jobs_kind_find(task.work.kind);
+    /* The fence of this kind of task does not let `maintain` remove rows (W2). */
     if (access->is_enforced && kind != NULL && kind->right != JOBS_RIGHT_REMOVE_ROWS)
-        TRY(access_check_directly(access, request)); /* W2 */
+        TRY(access_check_directly(access, request));
     status result =
         task.is_endless ? OK : command_check_owner(&context->catalog, &context->jobs, &task);
     const struct owned_request owned = {request, access->pipeline};
-    if (is_ok(result)) /* W1 */
+    if (is_ok(result)) /* The task may do only what its owner could have done (W1). */
         result = access_as_owner(&context->catalog, &task.work.owner, check_for_owner, &owned);
     access->was_refused = access->is_enforced && result.code == STATUS_DENIED;
     return result;
 }
 
-/* W2 */
+/* The fence of a built-in task allows commits to that task's table only (W2). */
 status owned__check_commits(const struct command *command, struct command_context *context,
                             const struct catalog_response *response)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * alarm.c - see alarm.h.
+ * alarm.c - stores etcd's alarms, and refuses the writes that they forbid.
  *
  * The row E m has the member and the type of each alarm. The counters, which every write reads
  * anyway, have a bit for each type that is raised.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * contest.c - see contest.h.
+ * contest.c - expresses etcd's locks and elections as requests for keys.
  */
 #include "state/etcd/contest.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fence.c - see fence.h.
+ * fence.c - checks that a writer still holds its lock or leads its election.
  *
  * F1  Only the live rows of the contenders are read, and neither their names nor their values. A
  *     lock's name is so short that the keys of the rows have all of it.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * history.c - see history.h.
+ * history.c - walks the whole etcd key space to visit its history or count its keys.
  */
 #include "state/etcd/history.h"
 

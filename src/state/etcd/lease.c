@@ -60,8 +60,9 @@ static status clock_read(struct keyspace_context *context, struct clock *out)
     out->now_ms += out->unsaved_ms;
     uint64_t serial = cursor_left(&at) > 0 ? cursor_varint(&at) : 0;
     struct keyspace_renewals *renewals = context->time.renewals;
+    /* With another serial, the renewals in memory may not match the stored leases (R3). */
     if (renewals != NULL && serial != renewals->serial)
-        out->is_claimed = false; /* R3 */
+        out->is_claimed = false;
     if (renewals != NULL && !out->is_claimed && KEYSPACE_BUG != 309)
         keyspace_renewals_clear(renewals, out->now_ms);
     return at.failed ? rows__corrupt(context, "the clock of leases") : OK;

@@ -95,7 +95,8 @@ static void fill(struct renewal *slot, int64_t id, uint64_t now_ms, int64_t ttl)
 bool renewals__keep(struct keyspace_renewals *renewals, int64_t id, uint64_t now_ms, int64_t ttl)
 {
     if (renewals->count >= renewals->slot_count / 4 * 3 && !rebuild(renewals, now_ms)) {
-        keyspace_renewals_clear(renewals, now_ms); /* R1 */
+        /* Emptying the full table is safe, since no forgotten renewal is later than now (R1). */
+        keyspace_renewals_clear(renewals, now_ms);
         return false;
     }
     struct renewal *slot = slot_of(renewals, id);

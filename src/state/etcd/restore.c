@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * restore.c - see restore.h.
+ * restore.c - exports and imports the etcd key space with its history and leases.
  *
  * The row E c i has the state of an import: its id, last step, whether that was the end, and the
  * revision and sub of its last record.
@@ -180,7 +180,7 @@ status keyspace_import_check(struct keyspace_context *context, const struct keys
                : refuse_record(context, record, keyspace_error_text(quiet.error));
 }
 
-/* I2 */
+/* A replaced version is kept only if compaction would have kept it too (I2). */
 static status retire(struct keyspace_context *context, const struct keyspace_kv *before,
                      struct str row, int64_t revision, int64_t compacted)
 {

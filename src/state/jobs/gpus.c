@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * gpus.c - see gpus.h.
+ * gpus.c - chooses a set of a machine's GPUs by the links between them.
  *
  * Sixteen GPUs can be divided into sets of four in 2.6 million ways. But the best division of a
  * subset does not depend on what was taken before, so each subset is divided once.

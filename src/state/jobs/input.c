@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * input.c - see input.h.
+ * input.c - checks a task's input against the fields that its kind declares.
  *
  * The command line and policies write all values as text, so numbers and flags may be texts. A null
  * counts as a missing field, except in the name of a table or a namespace: there it would widen the

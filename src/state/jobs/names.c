@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * names.c - see names.h.
+ * names.c - keeps the job, queue, pool and worker names of different tenants apart.
  */
 #include "state/jobs/names.h"
 

@@ -267,7 +267,8 @@ void placement__give(struct placement *placement, struct jobs_task *task)
     bool has_need = task->work.need.of[JOBS_GPU] > 0;
     ASSERT(!has_need || placement->offer.size == task->work.need.of[JOBS_GPU]);
     task->gpus = has_need ? placement->offer.set : 0;
-    ASSERT((placement->worker->gpus_busy & task->gpus) == 0); /* G1 */
+    /* No GPU may be given to two running tasks (G1). */
+    ASSERT((placement->worker->gpus_busy & task->gpus) == 0);
     placement->worker->gpus_busy |= task->gpus;
     placement->offer.size = 0;
     placement->waiting_count = placement->bands_read = 0;

@@ -168,7 +168,7 @@ static status count_waiting(struct jobs_context *context, struct str name, int c
     return rows__pool_put(context, name, &pool);
 }
 
-/* Q6 */
+/* A queue's load counts its unfinished tasks, so it follows each change of state (Q6). */
 static status count_load(struct jobs_context *context, const struct jobs_task *task, uint64_t was)
 {
     struct jobs_load load;
@@ -226,7 +226,7 @@ static status give_way(struct jobs_context *context, const struct jobs_task *tas
     return OK;
 }
 
-/* Q5 */
+/* A task holds its unique name only until it ends (Q5). */
 static status hold_name(struct jobs_context *context, const struct jobs_task *task, bool was_open)
 {
     bool is_open = !has_ended(task->state);
@@ -275,7 +275,8 @@ status task__create(struct jobs_context *context, struct jobs_task *task)
     TRY(rows__unique(context, task->work.unique, &same));
     if (same != 0)
         return rows__task(context, same, task);
-    work__set_defaults(&task->work); /* Q8 */
+    /* Every task is created here, so none misses the defaults (Q8). */
+    work__set_defaults(&task->work);
     TRY(rows__counters(context, &counters));
     task->id = counters.next_task++;
     task->created_ms = jobs__now(context);

@@ -220,7 +220,7 @@ static status append_line(struct task_log *log, const struct jobs_line *sent)
     uint64_t now = jobs__now(context);
     struct buf text;
     if (line.number != 0 && line.number <= log->number)
-        return OK; /* L3 */
+        return OK; /* A line that is sent twice is kept only once (L3). */
     buf_init(&text, context->arena, JOBS_LINE_MAX + 1);
     clean(&text, sent->text);
     TRY(buf_finish(&text, "a log line of a task", context->diag));
@@ -252,8 +252,9 @@ status jobs_log_append(struct jobs_context *context, uint64_t id, uint64_t fence
     TRY(begin(&log));
     while (first > 0 && bytes <= CALL_BYTES)
         bytes += LINE_BYTES + u64_min(lines[--first].text.size, JOBS_LINE_MAX);
+    /* The gap in the numbers shows readers that lines were left out (L3). */
     if (first > 0 && lines[0].number == 0)
-        log.number += first; /* L3 */
+        log.number += first;
     for (size_t i = first; i < count; i++)
         TRY(append_line(&log, &lines[i]));
     TRY(write_piece(context, id, log.piece));

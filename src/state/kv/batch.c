@@ -118,7 +118,8 @@ void kv_batch_rewind(struct kv_batch *batch, size_t mark)
         batch->history = change->older;
         batch->change_count--;
     }
-    ASSERT((batch->change_count == 0) == (batch->history == NULL)); /* B1 */
+    /* The count is the length of the history, so both run out together (B1). */
+    ASSERT((batch->change_count == 0) == (batch->history == NULL));
     ASSERT(batch->map.count <= batch->change_count);
 }
 

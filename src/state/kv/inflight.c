@@ -116,7 +116,8 @@ static void queue_remove(struct kv_inflight *inflight, struct entry *entry)
 
 static void queue_append(struct kv_inflight *inflight, struct entry *entry, uint64_t index)
 {
-    ASSERT(inflight->newest == NULL || inflight->newest->index <= index); /* F1 */
+    /* The queue stays in index order, so that a release only looks at its old end (F1). */
+    ASSERT(inflight->newest == NULL || inflight->newest->index <= index);
     entry->index = index;
     entry->older = inflight->newest;
     entry->newer = NULL;
@@ -165,7 +166,8 @@ void kv_inflight_release(struct kv_inflight *inflight, uint64_t up_to_index)
         inflight->spare = entry;
         inflight->spare_count++;
     }
-    ASSERT((inflight->oldest == NULL) == (inflight->map.count == 0)); /* F1 */
+    /* The queue and the map hold the same entries, so they become empty together (F1). */
+    ASSERT((inflight->oldest == NULL) == (inflight->map.count == 0));
     drop_spares(inflight, SPARE_MAX);
 }
 

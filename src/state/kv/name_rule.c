@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * name_rule.c - see name_rule.h.
+ * name_rule.c - checks the names that clients give to jobs, queues, pools and workers.
  */
 #include "state/kv/name_rule.h"
 

@@ -30,8 +30,8 @@ void kv_payload_encode_rise(const struct kv_batch *batch, uint32_t version, hlc_
     size_t written_count = 0;
     while (kv_batch_next(&iter, &write)) {
         /* what check_write asks for: else no replica could apply the entry */
-        ASSERT(str_cmp(last_key, write.key) < 0);          /* P1 */
-        ASSERT(!write.is_delete || write.value.size == 0); /* P2 */
+        ASSERT(str_cmp(last_key, write.key) < 0);          /* Each key comes once, in order (P1). */
+        ASSERT(!write.is_delete || write.value.size == 0); /* A delete has no value (P2). */
         last_key = write.key;
         written_count++;
         buf_byte(out, write.is_delete ? OP_DELETE : OP_PUT);

@@ -354,11 +354,13 @@ status pipelines_mutate(struct pipelines_writer *writer, const struct catalog_re
     size_t mark = kv_batch_mark(catalog->batch);
     bool was_answered = false;
     struct buf past;
-    last_try.is_last_try = true; /* C3 */
+    /* The server must not retry a conflict, as the worker may need the winner's rows (C3). */
+    last_try.is_last_try = true;
     *out = (struct catalog_response){.http = 0};
     buf_init(&past, catalog->arena, SIZE_MAX);
     TRY(catalog_was_answered(catalog, writer->context.warehouse.id, request, &was_answered));
-    status result = was_answered ? OK : check_first(&commit, request); /* C1, C2 */
+    /* The fence and offsets are checked before the tables, except in a replay (C1, C2). */
+    status result = was_answered ? OK : check_first(&commit, request);
     if (is_ok(result)) {
         result = catalog_mutate(catalog, &last_try, out);
         if (!is_ok(result) || out->replayed)

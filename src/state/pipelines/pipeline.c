@@ -180,7 +180,8 @@ status pipelines_replace(struct pipelines_context *context, struct str name,
     if (secrets != NULL)
         pipeline.secrets = *secrets;
     if (!json_equal(before.namespace, now->namespace) || !str_eq(before.table, now->table)) {
-        TRY(history__clear(context, &pipeline)); /* P4 */
+        /* The history describes the old tables, so it can no longer be undone (P4). */
+        TRY(history__clear(context, &pipeline));
         TRY(tables__follow_names(context, &pipeline, &has_other_tables));
     }
     TRY(review__definition(context, &pipeline, &before, has_other_tables));
@@ -279,8 +280,9 @@ static status answer(struct pipelines_context *context, struct pipelines_row *pi
         pipeline->cluster_id = STR("");
     if (pipeline->question == PIPELINES_TABLE_CHANGED)
         TRY(tables__forget(context, pipeline));
+    /* Earlier commits cannot be undone once the offsets or tables have changed (P4). */
     if (moves_offsets(from) || pipeline->question == PIPELINES_TABLE_CHANGED)
-        TRY(history__clear(context, pipeline)); /* P4 */
+        TRY(history__clear(context, pipeline));
     pipeline->question = PIPELINES_NO_QUESTION;
     pipeline->question_topic = pipeline->question_text = STR("");
     pipeline->question_offset = 0;
@@ -320,7 +322,8 @@ static status set_offsets(struct pipelines_context *context, struct pipelines_ro
         catch_up__set(&partition, 0);
         TRY(pipelines__put_partition(context, pipeline, &partition));
     }
-    return history__clear(context, pipeline); /* P4 */
+    /* Earlier commits cannot be undone once the offsets have been replaced (P4). */
+    return history__clear(context, pipeline);
 }
 
 static status check_resume(const struct pipelines_row *pipeline, struct str from,

@@ -290,7 +290,8 @@ status pipelines__put(struct pipelines_context *context, const struct pipelines_
 {
     struct key key = pipelines__key(context, pipeline, KEY_PIPELINE_PROGRESS);
     bool runs = !pipeline->is_paused && pipeline->question == PIPELINES_NO_QUESTION;
-    ASSERT(runs == (pipeline->slots.count > 0)); /* P3 */
+    /* A pipeline has tasks exactly while it is neither paused nor waiting for an answer (P3). */
+    ASSERT(runs == (pipeline->slots.count > 0));
     return pipelines__write(context, &key, &progress_fields, pipeline);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * charge.c - see charge.h.
+ * charge.c - adds a task's usage to its row and to the meter of what it has worked on.
  */
 #include "state/usage/charge.h"
 

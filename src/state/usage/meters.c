@@ -266,7 +266,8 @@ static status drop_old_days(struct catalog_context *context, struct usage_resour
     status result = next_day(context, cursor, &day, &row);
     while (is_ok(result) && day < kept && count < TIDY_ROWS_MAX) {
         old[count++] = day;
-        if (row.has_bytes != 0) /* U2 */
+        /* The newest of the old sizes still applies, so its day stays unless it is 0 (U2). */
+        if (row.has_bytes != 0)
             carrier = usage_total(&row.bytes) + row.nodes > 0 ? day : UINT32_MAX;
         result = next_day(context, cursor, &day, &row);
     }
@@ -392,7 +393,8 @@ status usage_add(struct catalog_context *context, struct usage_resource resource
         meter.numbers.first_ms = meter.numbers.first_ms != 0 ? meter.numbers.first_ms : now_ms;
         meter.numbers.used_ms = is_used ? now_ms : meter.numbers.used_ms;
         meter.name = name.size > 0 ? name : meter.name;
-        TRY(put_meter(context, resource, &meter)); /* U1 */
+        /* A resource must have a meter before it gets rows for days (U1). */
+        TRY(put_meter(context, resource, &meter));
     }
     return add_to_today(context, resource, sums);
 }

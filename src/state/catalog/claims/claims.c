@@ -54,7 +54,8 @@ status claims__path(struct catalog_context *context, const struct catalog_wareho
     struct str canonical;
     TRY(catalog__location_check(context, warehouse, location, "The location", &canonical));
     *out = str_from_pos(canonical, warehouse->location.size);
-    ASSERT(out->size == 0 || out->data[0] == '/'); /* C3 */
+    /* Searches go through the path level by level, so it must begin at a slash (C3). */
+    ASSERT(out->size == 0 || out->data[0] == '/');
     return OK;
 }
 

@@ -52,7 +52,7 @@ status claims__is_in_folder_of_other(struct catalog_context *context, uint32_t w
     return OK;
 }
 
-/* G2 */
+/* A new table must not give its creator access to the files of a dropped one (G2). */
 static status has_left_files(struct catalog_context *context, uint32_t warehouse, struct str path,
                              bool *out)
 {
@@ -68,7 +68,7 @@ static status has_left_files(struct catalog_context *context, uint32_t warehouse
     return OK;
 }
 
-/* G5 */
+/* Credentials for a dropped or staged table may still be valid for this path (G5). */
 static status is_open_to_others(struct catalog_context *context, uint32_t warehouse,
                                 struct str path, bool *out)
 {
@@ -104,8 +104,9 @@ status claims__guard_location(struct catalog_context *context,
                "location, or ask for the privilege locate on the warehouse";
         return OK;
     }
+    /* A folder named for its table has no files of the partitions around it (G3). */
     TRY(claims__has_partition_of_other(context, warehouse->id, owner.id, path,
-                                       !claims__is_named_for_table(path), &found)); /* G3 */
+                                       !claims__is_named_for_table(path), &found));
     if (found) {
         *out = "a partition of another Hive table lies there, in it or around it. Choose another "
                "location, or ask for the privilege locate on the warehouse";

@@ -69,7 +69,7 @@ static status describe_log(struct table_edit *edit, struct catalog_delta_step *s
     return OK;
 }
 
-/* C3 */
+/* These updates are tarn's own, so no privilege is checked (C3). */
 static status apply_own(struct table_edit *edit, struct str updates)
 {
     struct buf list = rows__buf(edit->context);
@@ -94,7 +94,7 @@ static status was_ratified(struct table_edit *edit, const struct delta_staged *c
     return OK;
 }
 
-/* C1, C2 */
+/* Only the next version is accepted, but a repeat of an accepted commit succeeds (C1, C2). */
 static status check_version(struct table_edit *edit, bool *out_had_happened)
 {
     struct catalog_delta *work = edit->context->delta;
@@ -311,7 +311,7 @@ status delta__decide(struct table_edit *edit)
 
 /* --- afterwards --- */
 
-/* C2 */
+/* The commit's file name is kept for at least an hour, so that a retry is recognized (C2). */
 static status keep_name(struct table_edit *edit, const struct delta_staged *commit)
 {
     struct catalog_context *context = edit->context;

@@ -60,7 +60,7 @@ bool delta__is_news(const struct table_edit *edit)
     return changes_table(edit) || edit->delta->from != edit->delta->to;
 }
 
-/* R1 */
+/* A table that follows a Delta log may change only through that log (R1). */
 static status check_followed(struct table_edit *edit)
 {
     const struct table_delta *delta = edit->delta;
@@ -103,7 +103,7 @@ static status check_retention(struct table_edit *edit)
         "older ones, or lower delta.deletedFileRetentionDuration (7 days if it is not set)");
 }
 
-/* R4 */
+/* A released table may have only main, since VACUUM would delete the files of other refs (R4). */
 static status check_only_main(struct table_edit *edit)
 {
     struct catalog_context *context = edit->context;
@@ -166,7 +166,8 @@ status delta__check_leaving(struct catalog_context *context, const struct catalo
 
     TRY(table__header_get(context->view, context->arena, place->warehouse.id, id, context->diag,
                           &header));
-    if (in_purges == NULL && header.delta_versions > 0) /* R3 */
+    /* Giving the table away would leave its Delta log stale without telling readers (R3). */
+    if (in_purges == NULL && header.delta_versions > 0)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "The Delta log of %.*s would go on showing old rows. Set " DELTA_ENABLED
                     " to false first, or run: tarn table release",

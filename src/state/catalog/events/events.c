@@ -105,7 +105,8 @@ static status put_row(struct catalog_context *context, uint32_t warehouse, const
 {
     struct events_range range;
     TRY(events__range(context, warehouse, &range));
-    ASSERT(range.first <= range.last + 1); /* E1 */
+    /* Positions have no gaps, so even an empty range begins right after `last` (E1). */
+    ASSERT(range.first <= range.last + 1);
     range.last++;
     struct key key = events__key(warehouse, range.last);
     TRY(rows__put(context, &key, row));
@@ -157,7 +158,7 @@ static void ident_member(struct record *record, const char *key, const struct ca
     jw_end(&record->w);
 }
 
-/* E4 */
+/* Updates that do not fit are marked as omitted, so that the row's size is bounded (E4). */
 static void updates_member(struct record *record, const struct json *updates)
 {
     struct buf text = rows__buf(record->context);

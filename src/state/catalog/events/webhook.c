@@ -267,7 +267,8 @@ status catalog_webhook_advance(struct catalog_context *context, const struct cat
     uint64_t id = 0;
     context->view = kv_batch_reader(context->batch);
     TRY(rows__get(context, &key, &row));
+    /* A report for a deleted webhook is ignored, even if its name is in use again (H1). */
     if (row == NULL || !json_as_u64(json_get(row, "id"), &id) || id != hook->id)
-        return OK; /* H1 */
+        return OK;
     return write_progress(context, hook);
 }

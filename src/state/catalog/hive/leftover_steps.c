@@ -29,7 +29,8 @@ status catalog_leftover_reserve(struct catalog_context *context,
                     "The files cannot move to %.*s: another table lies there, in it or around it. "
                     "Choose another name",
                     STR_ARG(str_cut(copies->folder, 200)));
-    return leftover__put(context, copies); /* L1 */
+    /* The row must exist before the first file is copied (L1). */
+    return leftover__put(context, copies);
 }
 
 status catalog_leftover_take(struct catalog_context *context,
@@ -41,7 +42,8 @@ status catalog_leftover_take(struct catalog_context *context,
     TRY(leftover__get(context, leftover, &now, out_is_due));
     if (!*out_is_due || now.kind != CATALOG_LEFTOVER_COPYING)
         return OK;
-    now.kind = CATALOG_LEFTOVER_ABANDONED; /* L2 */
+    /* This keeps the rename from completing once copies may have been deleted (L2). */
+    now.kind = CATALOG_LEFTOVER_ABANDONED;
     return leftover__put(context, &now);
 }
 
@@ -93,7 +95,8 @@ status hive__take_copies(struct catalog_context *context)
     if (copies == NULL || !copies->is_stored)
         return OK;
     TRY(leftover__get(context, copies, &now, &found));
-    if (!found || now.kind != CATALOG_LEFTOVER_COPYING) /* L2 */
+    /* If the row is gone or has changed, some copies may already be deleted (L2). */
+    if (!found || now.kind != CATALOG_LEFTOVER_COPYING)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "The leader has changed while the files were copied, so nothing was renamed: "
                     "try again");

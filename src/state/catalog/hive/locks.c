@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * locks.c - see locks.h.
+ * locks.c - grants, renews and releases the table locks of the Hive Metastore API.
  *
  * Row k <hash of the names:16>: an array of the locks of one table, the oldest first.
  * Row K <id>: the hash.
@@ -90,7 +90,7 @@ static status open_queue_at(struct catalog_context *context, uint32_t warehouse,
     return open_queue(context, warehouse, key, out);
 }
 
-/* L2 */
+/* Expired locks are dropped by the log's time, so that all leaders agree (L2). */
 static status store(struct catalog_context *context, const struct queue *queue)
 {
     struct buf row = rows__buf(context);
@@ -121,7 +121,7 @@ static bool conflict(uint64_t a, uint64_t b)
             (a == CATALOG_LOCK_WRITE || b == CATALOG_LOCK_WRITE));
 }
 
-/* L1 */
+/* A lock is granted only when no older, unexpired lock conflicts with it (L1). */
 static status renew(struct catalog_context *context, struct queue *queue, size_t at,
                     struct catalog_lock *out)
 {
@@ -138,7 +138,7 @@ static status renew(struct catalog_context *context, struct queue *queue, size_t
     return store(context, queue);
 }
 
-/* L2 */
+/* This clears the oldest expired locks, whose tables may never be locked again (L2). */
 static status forget_oldest(struct catalog_context *context, uint32_t warehouse)
 {
     struct key prefix = key_in(warehouse, KEY_HIVE_LOCK);
@@ -268,7 +268,7 @@ out:
     return result;
 }
 
-/* L3 */
+/* Commits wait for a new exclusive lock, since most Hive clients give up on a conflict (L3). */
 status hive__wait_for_lock(struct catalog_context *context, const struct catalog__place *place)
 {
     uint64_t now_ms = hlc_ms(context->stamp);

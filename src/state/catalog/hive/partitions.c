@@ -30,7 +30,7 @@ static status count_users(struct writer *writer, uint64_t id, int more)
     return count > 0 ? OK : kv_delete(context->batch, key_str(&key), context->diag);
 }
 
-/* P1 */
+/* Partitions with equal storage descriptors share a row, which counts its users (P1). */
 static status use_storage(struct writer *writer, uint64_t *out)
 {
     struct catalog_context *context = writer->context;

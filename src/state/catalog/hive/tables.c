@@ -66,10 +66,11 @@ static status put_table(struct catalog_context *context, const struct catalog_wa
         TRY(leftover__mark(context, warehouse->id,
                            catalog_hive_place(context->arena, warehouse, location), false));
     }
+    /* A folder in the warehouse is claimed, so its files are not taken for orphans (H1, H2). */
     if (is_new ||
         (!hive_is_view(wanted) && hive_owns_files(wanted) != hive_owns_files(table->table)))
         TRY(claims__take_for_hive(context, warehouse, table->id, location,
-                                  hive_owns_files(wanted))); /* H1, H2 */
+                                  hive_owns_files(wanted)));
     TRY(kv_put(context->batch, key_str(&key), wanted.bytes, context->diag));
     key = key_part(warehouse->id, KEY_TABLE, table->id, PART_PROPERTIES);
     return put_properties(context, &key, wanted);
@@ -186,7 +187,8 @@ OPERATION(hive__operate)
         return change(context, warehouse, &table);
     TRY(rename_to(context, &place, json_get(request->body, "destination")));
     context->guard.may_locate = context->hive->may_locate;
-    return context->hive->moves ? change(context, warehouse, &table) : OK; /* H3 */
+    /* A table that moves gets its new name and its new folder in one log entry (H3). */
+    return context->hive->moves ? change(context, warehouse, &table) : OK;
 }
 
 status hive__give_way(struct catalog_context *context, const struct catalog__place *place)

@@ -25,7 +25,7 @@ status hive__begin(struct table_edit *edit)
     return OK;
 }
 
-/* V1 */
+/* Hive's clients read the file and all others read the rows, so the two must agree (V1). */
 static status check_numbers(struct table_edit *edit, const struct json *file)
 {
     const struct table_header *now = &edit->now;
@@ -101,7 +101,8 @@ status hive__take_file(struct table_edit *edit)
         return OK;
     TRY(check_numbers(edit, hive->metadata));
     TRY(check_schemas(edit, hive->metadata));
-    edit->client_file = hive->file; /* V2 */
+    /* After a lost answer, the client looks for this name to see if it has committed (V2). */
+    edit->client_file = hive->file;
     return take_log(edit, hive);
 }
 

@@ -153,7 +153,7 @@ static bool has_more_small_files(struct check *check, const struct figures *now)
            (!now->has_size || bytes / files < small || adds_small_files(check->summary, small));
 }
 
-/* M5 */
+/* Checking the layout means reading footers, so it is done at most once an hour (M5). */
 static bool is_layout_due(struct check *check, const struct figures *now)
 {
     struct maintenance_marks *marks = &check->out->marks;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * retention.c - see retention.h.
+ * retention.c - decides how long a table keeps its snapshots, refs and orphan files.
  */
 #include "state/catalog/maintenance/retention.h"
 
@@ -78,7 +78,7 @@ static void read_orphan_age(const struct json *content, struct retention *out)
     out->wants_orphan_search = content != NULL && !out->orphans.keeps_all;
 }
 
-/* T2 */
+/* A policy that is disabled or cannot be read keeps everything (T2). */
 static status read_policy(struct catalog_context *context, const struct catalog_policy *policy,
                           enum policy_type type, struct retention_floor *floor,
                           const struct json **out_content)

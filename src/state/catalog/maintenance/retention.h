@@ -21,7 +21,7 @@
 /* What a policy keeps at least. A number that it does not give is 0. */
 struct retention_floor {
     struct str policy; /* its name; empty: the table has none of this type */
-    bool keeps_all;    /* T2 */
+    bool keeps_all;    /* The policy is disabled or cannot be read (T2). */
     bool is_unreadable;
     uint64_t age_ms, keep, ref_age_ms;
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * borrowing.c - see borrowing.h.
+ * borrowing.c - records which tables have files in the folders of other tables.
  *
  * Row B <folder text> <wh:u32> <id:u64>: empty; the table has files in this folder or below it.
  * Row C <wh> w <id> <folder>: empty; the same, to be found by its table.
@@ -34,7 +34,8 @@ static size_t path_start(struct str location)
 struct str borrowing_folder(struct str location, bool is_file)
 {
     size_t end = path_start(location);
-    for (size_t at = end + 1; at <= location.size && at <= FOLDER_MAX; at++) { /* B1 */
+    /* A long path is cut at a slash, so the result still contains the location (B1). */
+    for (size_t at = end + 1; at <= location.size && at <= FOLDER_MAX; at++) {
         if (at < location.size && location.data[at] == '=')
             break;
         if (at == location.size ? !is_file : location.data[at] == '/')

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * expire_unused.c - see expire_unused.h.
+ * expire_unused.c - finds the schemas and partition specs that a snapshot expiry may remove.
  *
  * A writer that has not committed yet may use a schema or spec that no snapshot uses. So one goes
  * only if a later one was in use when the expiring snapshots were made. The highest id therefore

@@ -24,7 +24,7 @@ static status step_aside_at(struct catalog_context *context, uint32_t warehouse,
     return owner.is_shared_folder ? OK : claims__put(context, warehouse, owner, path);
 }
 
-/* Y3 */
+/* The dropped table also gives up the shared folders that its write.*.path names (Y3). */
 static status leave_folder(struct catalog_context *context, uint32_t warehouse,
                            struct claims_owner owner, struct str path, void *extra)
 {

@@ -122,7 +122,7 @@ static status find_tables(struct catalog_context *context, const struct catalog_
     return OK;
 }
 
-/* L3 */
+/* A search that lost its hold may still delete files, so commits that name them wait (L3). */
 static status distrust(struct catalog_context *context, uint32_t warehouse,
                        const struct hold_row *left)
 {
@@ -163,7 +163,8 @@ status catalog_hold(struct catalog_context *context, const struct catalog_drop_j
     TRY(catalog__next_id(context, by->warehouse, &row.newest));
     if (row.newest <= by->object_id) /* the counter of ids is gone with the warehouse's rows */
         return FAIL(context->diag, CANCELLED, "The warehouse of the table was dropped");
-    if (is_in_force(context, &before) && before.by != by->object_id) /* L2 */
+    /* The hold of another purge lasts until that purge continues or its time is up (L2). */
+    if (is_in_force(context, &before) && before.by != by->object_id)
         return FAIL(context->diag, HELD, "files of another table are being deleted");
     TRY(find_tables(context, by, &row.tables));
     TRY(distrust(context, by->warehouse, &before));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * holdings.c - see holdings.h.
+ * holdings.c - tells the meters which snapshots hold a table's files, and who owns a folder.
  */
 #include "state/catalog/removal/holdings.h"
 

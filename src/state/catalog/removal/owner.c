@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * owner.c - see owner.h.
+ * owner.c - records whether this cluster owns a warehouse and so may delete files in it.
  *
  * Row O <location>: {"warehouse":id,"counter":n,"token":"..","previous":"..","takes-over":bool,
  * "doubt":"none"|"copy"|"other"|"missing","changed-ms":n}. Row C <wh> Z <id>: empty.

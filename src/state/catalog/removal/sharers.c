@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sharers.c - see sharers.h.
+ * sharers.c - links tables to the other tables and folders in which they have files.
  */
 #include "state/catalog/removal/sharers.h"
 

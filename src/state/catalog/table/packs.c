@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * packs.c - see packs.h.
+ * packs.c - encodes and reads packs, the compressed groups of old snapshot and log rows.
  */
 #include "state/catalog/table/packs.h"
 

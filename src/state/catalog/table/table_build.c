@@ -204,7 +204,8 @@ status table__build_rows(struct table_edit *edit)
     TRY(table__pack_history(edit));
     TRY(table__properties_store(edit));
     edit->now.last_updated_ms = i64_max(table__now_ms(edit), edit->now.last_log_ms);
-    ASSERT(edit->now.last_updated_ms >= edit->base.last_updated_ms || /* B1 */
+    /* The time goes back only to correct an earlier one that lay in the future (B1). */
+    ASSERT(edit->now.last_updated_ms >= edit->base.last_updated_ms ||
            edit->now.last_updated_ms >= catalog_now_ms(edit->context));
     return OK;
 }
@@ -355,7 +356,8 @@ status table__build_version(struct table_edit *edit, struct catalog_response *re
         TRY(cut_metadata_log(edit, &files, &file_count));
         TRY(append_metadata_log(edit, edit->base.metadata_location));
     }
-    if (edit->client_file.size > 0 && edit->delta == NULL) { /* B5 */
+    /* Without a Delta log, the client's own file becomes the version's metadata file (B5). */
+    if (edit->client_file.size > 0 && edit->delta == NULL) {
         edit->now.version = edit->base.version + 1;
         edit->now.metadata_location = edit->client_file;
         return table__header_put(edit);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_lineage.c - see lineage.h.
+ * table_lineage.c - reads a table's main branch, one snapshot at a time (see lineage.h).
  */
 #include "state/catalog/table/lineage.h"
 #include "state/catalog/table/table.h"

@@ -15,7 +15,7 @@
 
 enum { SHOWN_MAX = 150 };
 
-/* L2 */
+/* The name must be valid in a fence, or nobody could commit to remove the property (L2). */
 status table__lock_accept(struct catalog_context *context, struct str name)
 {
     bool is_valid = name.size <= CATALOG_LOCK_NAME_MAX;

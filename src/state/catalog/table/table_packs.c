@@ -54,7 +54,7 @@ static status pack_rows(struct table_edit *edit, struct arena *scratch, enum key
         bool found = false;
         key = table__key_u64(edit, part, first + i);
         TRY(table__get(edit, &key, &value, &found));
-        ASSERT(!found || !pack_is(value)); /* K1 */
+        ASSERT(!found || !pack_is(value)); /* Each range of ordinals is packed only once (K1). */
         pack.rows[i] = found ? value : STR("");
     }
     if (!pack_fits(&pack))

@@ -159,7 +159,7 @@ static status read_parent(struct table_edit *edit, const struct json *snapshot,
     if (!found)
         return OK;
     TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &row, &found));
-    ASSERT(found); /* T4 */
+    ASSERT(found); /* A snapshot with an index row always has its own row (T4). */
     edit->ancestors++;
     edit->ancestor_bytes += row.size;
     return table__fragment(edit->context, row, out);
@@ -196,9 +196,10 @@ status table__sinks_check(struct table_edit *edit, const struct json *snapshot)
     const struct sink *sink = sink_of(both.now, &both.key);
     struct table_properties *properties;
     struct str mode = STR("repeats");
+    /* Maintenance is among the exceptions, because it copies its parent's position (S3). */
     if (sink == NULL || json_size(both.now) > MEMBERS_MAX || edit->creating ||
         edit->context->is_maintenance || str_is(text_of(both.now, STR("operation")), "replace"))
-        return OK; /* S3 */
+        return OK;
     TRY(table__properties(edit, &properties));
     (void)table__property_get(edit, TABLE_SINKS_PROPERTY, &mode);
     both.is_strict = str_is(mode, "strict");

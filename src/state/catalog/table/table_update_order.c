@@ -32,7 +32,8 @@ static status store_order(struct table_edit *edit, const struct sort_order *orde
 {
     struct key key = table__key_i32(edit, PART_ORDER, id);
     struct buf text;
-    ASSERT((id == 0) == (order->field_count == 0)); /* O1 */
+    /* Id 0 is reserved for the unsorted order (O1). */
+    ASSERT((id == 0) == (order->field_count == 0));
     table__buf(edit, &text);
     sort_write(order, id, &text);
     TRY(table__put_buf(edit, &key, &text));

@@ -113,7 +113,7 @@ static status added_timestamp(struct table_edit *edit, uint64_t ordinal, int64_t
     bool found = false;
     const struct json *json = NULL;
     TRY(table__history_get(edit, PART_SNAPSHOT, ordinal, &row, &found));
-    ASSERT(found); /* T4 */
+    ASSERT(found); /* A snapshot with an index row always has its own row (T4). */
     TRY(table__fragment(edit->context, row, &json));
     return json_need_i64(json, "timestamp-ms", "snapshot", edit->context->diag, out);
 }
@@ -124,7 +124,8 @@ static status find_snapshot(struct table_edit *edit, const struct table_ref *ref
 {
     struct table_log_entry entry = {.snapshot_id = ref->snapshot_id};
     if (edit->has_added && edit->added_id == ref->snapshot_id) {
-        ASSERT(edit->added_ordinal >= edit->base.next_snapshot); /* T3 */
+        /* Snapshots that this edit adds are numbered from base.next_snapshot (T3). */
+        ASSERT(edit->added_ordinal >= edit->base.next_snapshot);
         entry.added = true;
         entry.timestamp_ms = table__log_ms(edit, edit->added_ms);
     } else {
@@ -135,7 +136,8 @@ static status find_snapshot(struct table_edit *edit, const struct table_ref *ref
             return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
                         "Cannot set %.*s to unknown snapshot: %" PRId64, STR_ARG(ref->name),
                         ref->snapshot_id);
-        entry.added = index.ordinal >= edit->base.next_snapshot; /* T3 */
+        /* The ordinal tells whether this edit has added the snapshot (T3). */
+        entry.added = index.ordinal >= edit->base.next_snapshot;
         entry.timestamp_ms = table__now_ms(edit);
         if (entry.added) {
             TRY(added_timestamp(edit, index.ordinal, &entry.timestamp_ms));

@@ -196,7 +196,8 @@ status view__take_file(struct catalog_context *context, const struct catalog__pl
     view__init(&view, context->arena, context->diag);
     struct view__edit edit = {.context = context, .place = place, .view = &view};
     TRY(view__load(&old, context->view, place->warehouse.id, id));
-    view.header.next_log = old.header.next_log; /* V2 */
+    /* The numbering continues, because log ordinals are never used twice (V2). */
+    view.header.next_log = old.header.next_log;
     TRY(read_file(&edit, metadata));
     view.header.metadata_location = metadata_location;
     view.header.version = old.header.version + 1;

@@ -179,7 +179,7 @@ static bool name_is_valid(struct str name)
     return true;
 }
 
-/* W1 */
+/* Locations must not overlap, so that a file belongs to at most one warehouse (W1). */
 static status must_not_overlap(struct catalog_context *context, struct str name,
                                struct str location)
 {
