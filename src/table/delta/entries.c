@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * entries.c - see entries.h.
+ * entries.c - visits the live entries of an Iceberg manifest, each with the key of its file.
  */
 #include "table/delta/entries.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * footers.c - see footers.h.
+ * footers.c - checks by a Parquet footer that Delta and Iceberg read the same values.
  *
  * Iceberg's readers use the name mapping only for a file without any id. Delta's use ids only in
  * the mode `id`, and DuckDB not even then.

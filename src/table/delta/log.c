@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * log.c - see log.h.
+ * log.c - lists the versions in _delta_log, and replays the log up to one of them.
  */
 #include "table/delta/log.h"
 

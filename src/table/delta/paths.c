@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * paths.c - see paths.h.
+ * paths.c - converts between Delta's file paths and Iceberg's file locations.
  */
 #include "table/delta/paths.h"
 

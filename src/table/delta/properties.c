@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * properties.c - see properties.h.
+ * properties.c - reads the Iceberg table properties that configure a Delta log.
  */
 #include "table/delta/properties.h"
 

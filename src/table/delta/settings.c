@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * settings.c - see settings.h.
+ * settings.c - keeps a table's "delta.*" properties equal to the settings in its Delta log.
  */
 #include "table/delta/settings.h"
 

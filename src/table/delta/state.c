@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * state.c - see state.h.
+ * state.c - tracks what must be known of a Delta table to read or write its next commit.
  */
 #include "table/delta/state.h"
 

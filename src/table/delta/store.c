@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * store.c - see store.h.
+ * store.c - helps to find and read a Delta table's files, and to name them in errors.
  */
 #include "table/delta/store.h"
 

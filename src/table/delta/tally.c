@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tally.c - see tally.h.
+ * tally.c - checks that a Delta version has the same data files as its Iceberg snapshot.
  */
 #include "table/delta/tally.h"
 

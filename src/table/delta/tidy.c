@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tidy.c - see tidy.h.
+ * tidy.c - keeps a Delta log short by writing checkpoints and deleting expired files.
  *
  * T1  The log is cut before the newest whole checkpoint that is older than its retention. The
  *     listing ends at the first younger file.

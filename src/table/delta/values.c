@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * values.c - see values.h.
+ * values.c - converts the partition values and statistics of Delta's add actions.
  *
  * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Partition Value
  * Serialization", "Per-file Statistics")

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * whole.c - see whole.h.
+ * whole.c - detects that a Delta log has lost data even though it can still be read.
  */
 #include "table/delta/whole.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * adopt.c - see adopt.h.
+ * adopt.c - turns a Hive table into an Iceberg table with the same data files.
  *
  * A1  Engines differ in whether they read the folders below a partition. Such a table is refused.
  * A2  Hive has all names in lower case. Spark keeps its own schema in parameters, and its files
@@ -167,7 +167,8 @@ static status take_file(void *context, const struct delta_entry *entry, struct d
         arena_printf(&listing->scratch, "%.*s%.*s", STR_ARG(listing->folder), STR_ARG(entry->name));
     if (key.data == NULL)
         return NO_MEMORY(diag);
-    if (str_find(entry->name, '/') >= 0) /* A1 */
+    /* Engines disagree on whether to read the folders below a partition (A1). */
+    if (str_find(entry->name, '/') >= 0)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the file %.*s lies in a further folder, which only some engines read",
                     STR_ARG(str_cut(key, 300)));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * binary.c - see binary.h.
+ * binary.c - reads and writes Thrift's strict binary protocol for the Hive Metastore API.
  *
  * Numbers are big-endian. A field is its type, an id of two bytes and its value. A text and a
  * container begin with a count of four bytes. Each value has at least one byte.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * filter.c - see filter.h.
+ * filter.c - parses and evaluates the Hive Metastore's filters for partitions and tables.
  *
  *   either  = both {"or" both}            both = clause {"and" clause}
  *   clause  = "(" either ")" | key sign value | value sign key | key "like" value

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * names.c - see names.h.
+ * names.c - checks, normalizes and matches the names of Hive databases, tables and partitions.
  */
 #include "table/hive/names.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * structs.c - see structs.h.
+ * structs.c - reads a table's location, format and parameters from the Metastore's structs.
  */
 #include "table/hive/structs.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * types.c - see types.h.
+ * types.c - checks Hive's column types, and converts them from Iceberg's and to Spark's.
  */
 #include "table/hive/types.h"
 

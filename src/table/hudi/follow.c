@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * follow.c - see follow.h.
+ * follow.c - keeps an Iceberg table up to date with the commits of a Hudi table.
  *
  * The state is "FLOOR,TIME,TIME...": the table has all commits that began before FLOOR, and these.
  * One time would not do, since writers side by side complete their commits in any order.
@@ -291,7 +291,8 @@ static status catch_up(struct follower *self, const struct table *table, bool ad
         status taken = take_next(self);
         if (taken.code != STATUS_NOT_FOUND && status_class_of(taken.code) != CLASS_INVALID)
             return taken;
-        diag_reset(draft->diag); /* F1 */
+        /* This commit cannot be converted alone, so all file groups are read instead (F1). */
+        diag_reset(draft->diag);
         TRY(delta_draft_open(draft, table, NULL));
     }
     return rebuild(self);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * groups.c - see groups.h.
+ * groups.c - finds the base files and logs of a Hudi table's file groups.
  *
  * A base file is FOLDER/ID_TOKEN_INSTANT.parquet, a log FOLDER/.ID_INSTANT.log.N_TOKEN.
  *
@@ -158,7 +158,7 @@ static status read_commit(struct reading *reading, const struct hudi_instant *co
     return hudi_commit_visit(json, &reading->visitor);
 }
 
-/* G3 */
+/* A group's last committed log tells whether it has changes beyond its base file (G3). */
 static status note_log(struct reading *reading, const struct hudi_file *log, struct diag *diag)
 {
     const struct hudi_timeline *timeline = reading->timeline;
@@ -189,7 +189,8 @@ static status take_file(void *context, const struct delta_entry *entry, struct d
         return id_set_add(&reading->partitions, hash128(file.folder, 0), diag, NULL, NULL);
     if (is_hudis && file.is_log)
         return note_log(reading, &file, diag);
-    if (!is_hudis || !hudi_is_archived(reading->timeline, file.instant)) /* G1 */
+    /* Retried tasks leave stray files, so the listing counts only for archived commits (G1). */
+    if (!is_hudis || !hudi_is_archived(reading->timeline, file.instant))
         return OK;
     return note_file(&reading->visitor, &file, entry->bytes, false);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * schema.c - see schema.h.
+ * schema.c - converts the Avro schema of a Hudi table to a Spark schema.
  */
 #include "table/hudi/schema.h"
 

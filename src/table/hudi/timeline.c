@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * timeline.c - see timeline.h.
+ * timeline.c - reads the settings and the active timeline of a Hudi table.
  *
  * An instant is a file BEGIN[_END].ACTION[.STATE]. It is completed if it has no state.
  */

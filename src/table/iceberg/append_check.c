@@ -104,7 +104,7 @@ static struct hash128 print_manifest(const struct comparison *c, const struct ma
     return sum;
 }
 
-/* A1 */
+/* The fingerprint covers all that decides whether and how a scan reads the file (A1). */
 static struct hash128 print_file(const struct comparison *c, const struct manifest_file *manifest,
                                  const struct manifest_entry *entry)
 {
@@ -359,7 +359,8 @@ static status refuse_file(struct comparison *c, const char *what, struct str pat
 static status check_file(struct comparison *c, const struct manifest_file *manifest,
                          const struct manifest_entry *entry)
 {
-    if (entry->status_of == MANIFEST_DELETED) /* A2 */
+    /* Engines delete the file of such an entry when its snapshot expires (A2). */
+    if (entry->status_of == MANIFEST_DELETED)
         return refuse_file(c, "it deletes the file", entry->path);
     struct print *old =
         c->files.size == 0 ? NULL : find_print(&c->files, print_file(c, manifest, entry));

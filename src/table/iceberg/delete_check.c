@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * delete_check.c - see delete_check.h.
+ * delete_check.c - finds a data file whose deleted rows a snapshot would bring back.
  *
  * Each vector in a manifest that the snapshot has dropped is in doubt. The new manifests usually
  * settle all doubts: they have a vector for the same data file, or they delete that file. The kept

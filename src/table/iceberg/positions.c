@@ -67,7 +67,8 @@ static struct positions_container *container_need(struct positions *set, uint64_
     size_t index = find(set, key);
     if (index < set->container_count && set->containers[index].key == key)
         return &set->containers[index];
-    ASSERT(index == 0 || set->containers[index - 1].key < key); /* I1 */
+    /* The new container must keep the keys ascending and distinct (I1). */
+    ASSERT(index == 0 || set->containers[index - 1].key < key);
     ASSERT(index == set->container_count || set->containers[index].key > key);
     if (!make_room(set))
         return NULL;
@@ -119,7 +120,8 @@ static bool make_bitmap(struct positions *set, struct positions_container *conta
         (struct positions_container){.key = container->key, .is_bitmap = true, .words = words};
     for (uint32_t i = 0; i < count; i++)
         set_bits(container, list[i], list[i]);
-    ASSERT(container->count == count); /* I3 */
+    /* The bitmap must have as many positions as the list (I3). */
+    ASSERT(container->count == count);
     return true;
 }
 
@@ -166,7 +168,8 @@ static uint32_t list_find(const struct positions_container *container, uint32_t 
 
 static bool list_grow(struct positions *set, struct positions_container *container, uint32_t count)
 {
-    ASSERT(!container->is_bitmap && count <= CONTAINER_LIST_MAX); /* I2 */
+    /* A container with more positions must be a bitmap instead (I2). */
+    ASSERT(!container->is_bitmap && count <= CONTAINER_LIST_MAX);
     uint32_t capacity = container->capacity == 0 ? LIST_CAPACITY_MIN : container->capacity;
     while (capacity < count)
         capacity *= 2;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * replace.c - see replace.h.
+ * replace.c - builds a snapshot that replaces or removes data files, as a compaction does.
  *
  * There are three steps. First, data manifests with removed files are rewritten, without the
  * deleted entries of older snapshots. Second, new files get manifests of their own. Third, delete

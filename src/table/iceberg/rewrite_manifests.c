@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rewrite_manifests.c - see rewrite_manifests.h.
+ * rewrite_manifests.c - lists a table's files in fewer manifests, sorted by partition.
  *
  * Manifests of one spec and content are sorted by the first partition field and split into batches.
  * The first batch that can be improved is rewritten: its entries are read, sorted by partition, and

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * snapshot_write.c - see snapshot_write.h.
+ * snapshot_write.c - builds the manifests, the manifest list and the JSON of a new snapshot.
  *
  * Row ids (version 3): a data manifest without a first row id gets the table's next one. It uses as
  * many ids as it has live rows, as in the Java library. A rewritten manifest has all ids in its

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table.c - see table.h.
+ * table.c - parses an Iceberg table's metadata, and looks up schemas, specs and snapshots.
  *
  * A table may have hundreds of schemas with thousands of columns, and nearly all work needs only
  * the current one. So the others stay JSON.

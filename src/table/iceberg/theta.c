@@ -104,7 +104,8 @@ status theta_init(struct theta *theta, struct arena *arena, struct diag *diag)
 
 static void put(struct theta *theta, uint64_t hash)
 {
-    ASSERT(hash != 0 && hash < theta->limit && theta->count < COUNT_MAX); /* I1, I2 */
+    /* Only hashes below the limit are kept, and the search needs a free slot (I1, I2). */
+    ASSERT(hash != 0 && hash < theta->limit && theta->count < COUNT_MAX);
     size_t at = hash % SLOTS;
     while (theta->slots[at] != 0 && theta->slots[at] != hash)
         at = (at + 1) % SLOTS;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * bound.c - see bound.h.
+ * bound.c - compares the bounds of Parquet column chunks, and converts them to Iceberg's form.
  *
  * In a footer, numbers are little-endian, and decimals stored as bytes are big-endian. In Iceberg,
  * decimals are the shortest big-endian two's complement, and other values are little-endian numbers

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cells.c - see cells.h.
+ * cells.c - reads the values of a Parquet column chunk, one page at a time.
  */
 #include "table/parquet/cells.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * dictionary.c - see dictionary.h.
+ * dictionary.c - encodes a column chunk with a dictionary while it has few distinct values.
  *
  * I1  At most a quarter of the slots is used, so that nearly each search ends at its first slot.
  * I2  Equal keys mean equal values, except for byte arrays of eight bytes or more.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * footer.c - see footer.h.
+ * footer.c - assembles finished column chunks into a Parquet file, and writes its footer.
  *
  * Lists and maps have Parquet's three levels. Types: https://iceberg.apache.org/spec/#parquet
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * gpu_layout.c - see gpu_layout.h.
+ * gpu_layout.c - judges whether a Parquet file's pages and row groups suit a GPU reader.
  */
 #include "table/parquet/gpu_layout.h"
 

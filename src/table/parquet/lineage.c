@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lineage.c - see lineage.h.
+ * lineage.c - writes the row lineage columns for a row group that lacks them.
  *
  * Formats: https://github.com/apache/parquet-format (parquet.thrift, Encodings.md, PageIndex.md)
  */

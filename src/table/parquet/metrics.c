@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * metrics.c - see metrics.h.
+ * metrics.c - derives the metrics of a manifest entry from a Parquet file's footer.
  *
  * I1  A column has a bound only when each of its row groups has one or has only nulls. A row group
  *     without a bound could have any value.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * move.c - see move.h.
+ * move.c - writes footers and page indexes for row groups that were copied to other offsets.
  */
 #include "table/parquet/move.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * offset_index.c - see offset_index.h.
+ * offset_index.c - adds an offset index to a Parquet file that has none.
  */
 #include "table/parquet/offset_index.h"
 

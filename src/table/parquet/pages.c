@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pages.c - see pages.h.
+ * pages.c - encodes the values of one column chunk as compressed pages in memory.
  *
  * A data page (version 1) has repetition levels, definition levels, then values or indexes. Each
  * kind of levels begins with its size, and is absent if its highest level is 0.

@@ -183,7 +183,8 @@ static size_t find_lineage(struct parquet_file *file)
         else
             break;
     }
-    ASSERT(count == (size_t)file->has_row_id + file->has_last_updated); /* I4 */
+    /* Each column counted at the end of the schema is a different lineage column (I4). */
+    ASSERT(count == (size_t)file->has_row_id + file->has_last_updated);
     return count;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * position_file.c - see position_file.h.
+ * position_file.c - writes and reads Parquet files of position deletes.
  */
 #include "table/parquet/position_file.h"
 

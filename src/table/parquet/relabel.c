@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * relabel.c - see relabel.h.
+ * relabel.c - gives another writer's Parquet file the field ids and types of a model file.
  */
 #include "table/parquet/relabel.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rle.c - see rle.h.
+ * rle.c - encodes and decodes Parquet's mix of runs and bit-packed groups.
  *
  * A varint begins each part: count << 1 for a run, groups << 1 | 1 for groups of eight numbers.
  * Only the last group may be filled up with zeros.

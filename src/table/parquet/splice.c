@@ -291,7 +291,8 @@ static void move_groups(struct splicer *splicer)
                 take_group(splicer, input, k, at - range->offset);
         at += range->size_bytes;
     }
-    ASSERT(at == splicer->mover.tail_offset); /* I1 */
+    /* The data of each input is copied whole, so the ranges end where the tail begins (I1). */
+    ASSERT(at == splicer->mover.tail_offset);
 }
 
 /* --- the footer --- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * writer.c - see writer.h.
+ * writer.c - provides the counted memory and the compression that column writers share.
  */
 #include "table/parquet/writer.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * entries.c - see entries.h.
+ * entries.c - reads the live entries of one manifest, each with its partition.
  */
 #include "table/scan/entries.h"
 

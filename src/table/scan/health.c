@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * health.c - see health.h.
+ * health.c - counts the files in each partition of a table.
  */
 #include "table/scan/health.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * partitions.c - see partitions.h.
+ * partitions.c - keeps a set of partitions, and tells which manifests may list their files.
  *
  * Each spec has a box: the ranges of all its partitions in the set. Most manifests of a large table
  * lie outside of it, and are ruled out without a look at each partition.

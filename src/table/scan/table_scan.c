@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_scan.c - see table_scan.h.
+ * table_scan.c - streams the data files of a snapshot, and finds the deletes of each.
  */
 #include "table/scan/table_scan.h"
 

@@ -238,7 +238,7 @@ static struct rows_partition *find_partition(struct rows_batch *batch)
 static bool open_group(struct rows_batch *batch, struct rows_partition *partition)
 {
     uint32_t count = batch->schema.leaf_count;
-    ASSERT(!partition->is_open && count > 0); /* I2 */
+    ASSERT(!partition->is_open && count > 0); /* A partition has at most one open row group (I2). */
     struct rows_group *group = ARENA_NEW(&batch->arena, struct rows_group);
     if (group == NULL)
         return false;
@@ -258,7 +258,8 @@ static void end_pages(struct rows_batch *batch, struct rows_partition *partition
 {
     struct rows_group *group = partition->last;
     uint64_t size = 0;
-    ASSERT(partition->is_open && group->rows > 0); /* I2 */
+    /* Only an open row group gets pages, and it is never empty (I2). */
+    ASSERT(partition->is_open && group->rows > 0);
     for (uint32_t i = 0; i < group->chunk_count; i++) {
         struct parquet_pages *chunk = group->chunks[i];
         (closes ? parquet_pages_close : parquet_pages_end)(&batch->writer, chunk);

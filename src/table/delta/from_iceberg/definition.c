@@ -219,7 +219,7 @@ status delta__define_table(struct delta_job *job)
     return check_spec(job);
 }
 
-/* D1 */
+/* These features shut out unwanted writers, and also the readers of a log that has ended (D1). */
 static uint64_t features_for(enum delta_mode mode, uint64_t features)
 {
     features &=

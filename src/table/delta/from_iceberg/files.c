@@ -117,7 +117,7 @@ static status write_loose_stats(struct delta_job *job, const struct delta_action
     return buf_finish(out, "the statistics of a file", job->diag);
 }
 
-/* F2 */
+/* A file with a new deletion vector keeps its other fields, such as its row ids (F2). */
 static status revise(struct delta_job *job, const struct touched *file,
                      const struct delta_action *add)
 {

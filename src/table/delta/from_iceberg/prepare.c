@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * prepare.c - see prepare.h.
+ * prepare.c - writes the Delta commit that goes with a commit to an Iceberg table.
  *
  * P1  A table is adopted by a commit that is put into the log if no other has its version. From
  *     then on no writer by path can commit. If the catalog's own commit is lost afterwards, the
@@ -151,7 +151,8 @@ static status find_start(struct delta_job *job, struct delta_state *out)
     if (request->from == DELTA_BY_PATH)
         return check_adoption(job, out);
     job->takes_up_log = out->version >= 0;
-    if (job->takes_up_log && !is_own(out, request->table->uuid)) /* P2 */
+    /* A log that belongs to another table must never be changed (P2). */
+    if (job->takes_up_log && !is_own(out, request->table->uuid))
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "the folder %.*s/" DELTA_LOG
                     " has the log of another table. Import that table, "
@@ -274,7 +275,7 @@ static status write_updates(struct delta_job *job, const struct delta_state *bef
     return buf_finish(&updates, "the settings of a Delta table", job->diag);
 }
 
-/* P1 */
+/* Adoption competes with Delta's writers, so it fails if one has taken this version (P1). */
 static status publish_now(struct delta_job *job, uint64_t *out_bytes)
 {
     struct str location =

@@ -40,7 +40,7 @@ static status read_actions(struct commit *commit, unsigned kinds,
                : delta_read_commit(&reading, commit->location, commit->draft->diag);
 }
 
-/* C1 */
+/* A file may be added twice, but searching is costly, so its age limits the search (C1). */
 static void doubt(struct commit *commit, const struct delta_action *add, bool changes_data)
 {
     int64_t written_ms = json_i64_or(add->body, "modificationTime", 0);

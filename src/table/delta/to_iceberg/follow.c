@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * follow.c - see follow.h.
+ * follow.c - keeps an Iceberg table up to date with a Delta log that others write.
  *
  * F1  Whenever a commit cannot be taken by itself, the files of a whole version are read instead.
  *     So odd commits, a cleaned log and a table that was made anew need no rule of their own.
@@ -244,7 +244,8 @@ static status take_history(struct delta_draft *draft, const struct delta_listing
             TRY(taken);
             continue;
         }
-        diag_reset(draft->diag); /* F1 */
+        /* This commit cannot be converted alone, so the whole version is read instead (F1). */
+        diag_reset(draft->diag);
         *draft = before;
         TRY(rebuild_at(draft, listing, *out_failed));
     }

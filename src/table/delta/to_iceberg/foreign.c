@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * foreign.c - see foreign.h.
+ * foreign.c - drafts the Iceberg metadata of a Hudi or Hive table with the code for Delta.
  */
 #include "table/delta/to_iceberg/foreign.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * old_files.c - see old_files.h.
+ * old_files.c - carries manifests into a new snapshot, without what a Delta commit removes.
  *
  * O1  A Delta vector has all deleted rows of its file. So it replaces all Iceberg deletes of it.
  * O2  A file of position deletes for several data files cannot be dropped. While the table has
@@ -17,7 +17,7 @@ struct carry {
     struct diag *diag;
     struct arena bytes, entry;
     size_t found_count, removed_found;
-    bool has_shared_deletes; /* O2 */
+    bool has_shared_deletes; /* A delete file may cover several data files, so it must stay (O2). */
     bool is_touched;         /* the manifest that is being read */
 };
 typedef status visit_entry(struct carry *carry, struct data_entry *entry);
@@ -176,7 +176,7 @@ static status find_all(struct carry *carry, const struct manifest_file *lines, s
     return check_changes(carry);
 }
 
-/* O3 */
+/* Small manifests are merged when there are many, to keep the manifest list short (O3). */
 static bool is_small(const struct carry *carry, const struct manifest_file *line)
 {
     return is_live(line, MANIFEST_DATA) && line->length_bytes < SMALL_BYTES &&

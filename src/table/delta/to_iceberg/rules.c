@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rules.c - see rules.h.
+ * rules.c - checks a client's Delta commit against the rules for catalog-managed tables.
  *
  * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Catalog-Managed Tables",
  * "In-Commit Timestamps")

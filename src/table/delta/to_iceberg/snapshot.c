@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * snapshot.c - see snapshot.h.
+ * snapshot.c - builds a new Iceberg snapshot, and stores its manifests as they fill.
  */
 #include "table/delta/to_iceberg/snapshot.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * spelling.c - see spelling.h.
+ * spelling.c - checks that a Delta remove action spells its path as the add action did.
  */
 #include "table/delta/to_iceberg/spelling.h"
 
