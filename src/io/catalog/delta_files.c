@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * delta_files.c - see delta_files.h.
+ * delta_files.c - gives the Delta code access to a table's files in an object store.
  */
 #include "io/catalog/delta_files.h"
 

@@ -93,7 +93,8 @@ static status keys_of_environment(enum storage_kind kind, const struct remote_en
     TRY(storage_profile_from_environment(kind, from_environment, NULL, arena, diag, out));
     if (kind != STORAGE_S3 || out->endpoint.size > 0 || endpoint->url.size == 0)
         return OK;
-    out->endpoint = endpoint->url; /* T4 */
+    /* Without an endpoint, requests could reach a stranger's bucket in the cloud (T4). */
+    out->endpoint = endpoint->url;
     out->region = endpoint->region.size > 0 ? endpoint->region : out->region;
     out->path_style = endpoint->path_style;
     out->allow_private_endpoint = true;
@@ -127,7 +128,7 @@ static status find_keys(const struct json *answer, struct str location,
     return OK;
 }
 
-/* T3 */
+/* The store uses this to fetch new credentials before the old ones expire (T3). */
 struct newer_keys {
     struct renewing_store_source base;
     struct arena arena; /* of the texts */
@@ -212,7 +213,7 @@ static status keep_renewing(struct remote *remote, uint64_t until_ms, struct dia
 
 /* --- loading --- */
 
-/* T1 */
+/* The root is the warehouse's folder, since a table may have files outside its own (T1). */
 static status find_root(struct remote *remote, struct arena *arena, struct diag *diag,
                         struct remote_table *table)
 {
@@ -394,7 +395,7 @@ status remote_table_comes_from(struct remote *remote, const struct remote_table 
 
 /* --- changing --- */
 
-/* T2 */
+/* An Idempotency-Key lets a commit be sent again without being applied twice (T2). */
 static struct str new_key(struct arena *arena)
 {
     char key[UUID_TEXT_SIZE];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * renewing_store.c - see renewing_store.h.
+ * renewing_store.c - reopens an object store with new credentials before the old ones expire.
  *
  * N1  An operation ends on the store that it began on. A replaced store is closed after its last
  *     operation.
@@ -53,7 +53,7 @@ static uint64_t time_to_renew(const struct renewing_store *renewing, uint64_t un
     return until_ms - u64_min(EARLY_MS, left_ms / 4);
 }
 
-/* N1 */
+/* A replaced store stays open until its last operation has ended (N1). */
 static void give(struct renewing_store *renewing, struct opened *opened)
 {
     pthread_mutex_lock(&renewing->lock);
@@ -65,7 +65,7 @@ static void give(struct renewing_store *renewing, struct opened *opened)
     mem_free(opened);
 }
 
-/* N2 */
+/* A failed renewal is tried again later, and is an error only once the old keys expire (N2). */
 static status renew(struct renewing_store *renewing, struct diag *diag)
 {
     struct renewing_store_source *source = renewing->source;

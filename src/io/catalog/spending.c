@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * spending.c - see spending.h.
+ * spending.c - measures the processor time and storage requests of a worker's tasks.
  */
 #include "io/catalog/spending.h"
 

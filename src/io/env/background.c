@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * background.c - see background.h.
+ * background.c - starts, pauses and stops a thread that works in rounds.
  */
 #include "io/env/background.h"
 

@@ -70,7 +70,7 @@ static bool has_ended(pid_t program)
     return false;
 }
 
-/* K2 */
+/* The group is killed before the program is reaped, so its id cannot have been reused (K2). */
 static int reap_group(pid_t program)
 {
     int code = CODE_SIGNAL;
@@ -135,7 +135,8 @@ int process_keep(const char *parent, const char *program)
     (void)setpgid(child, child); /* the child does it too: either may run first */
     while (!has_ended(child)) {
         int number = sigwaitinfo(&signals, NULL);
-        if (number == SIGTERM) { /* K1 */
+        /* The group gets END_S seconds to stop before it is killed (K1). */
+        if (number == SIGTERM) {
             (void)kill(-child, SIGTERM);
             (void)alarm(END_S);
         }

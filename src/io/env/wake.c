@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wake.c - see wake.h.
+ * wake.c - waits on condition variables by the monotonic clock.
  */
 #include "io/env/wake.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * machine.c - see machine.h.
+ * machine.c - finds and describes the GPUs that a worker offers.
  */
 #include "io/gpu/machine.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * bcrypt.c - see bcrypt.h.
+ * bcrypt.c - checks passwords against bcrypt hashes with the system's libxcrypt.
  */
 #include "io/net/bcrypt.h"
 

@@ -28,7 +28,8 @@ static status adls_prepare(struct object_store *self, struct str folder, struct 
 static status adls_sync(struct object_store *self, const struct str *locations, size_t count,
                         struct diag *diag)
 {
-    (void)self, (void)locations, (void)count, (void)diag; /* A1 */
+    /* A successful put is already durable, so there is nothing to do (A1). */
+    (void)self, (void)locations, (void)count, (void)diag;
     return OK;
 }
 

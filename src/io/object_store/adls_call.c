@@ -60,7 +60,7 @@ static int header_cmp(const void *a, const void *b)
     return str_cmp(left->name, right->name);
 }
 
-/* K1 */
+/* The signature covers the path as it is sent, but the query in decoded form (K1). */
 static void append_resource(struct buf *text, const struct adls_store *store,
                             const struct adls_call *call, struct str path)
 {

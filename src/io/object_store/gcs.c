@@ -290,7 +290,7 @@ status gcs_downscope(const struct storage_profile *profile, struct str boundary,
                     "credentials 'downscope' need the key of a service account");
     TRY(check_boundary(boundary, arena, diag));
     TRY(gcs_tokens__open(profile, diag, &tokens));
-    tokens->scope = exchange_scope; /* G3 */
+    tokens->scope = exchange_scope; /* The exchange requires a token with the full scope (G3). */
     status result = exchange(tokens, boundary, arena, diag, out_token, out_valid_s);
     gcs_tokens__close(tokens);
     return result;

@@ -55,10 +55,11 @@ static status begin(struct resumable *self, struct diag *diag)
     struct transport_answer answer;
     struct s3_upload *upload = &self->upload;
     struct arena *arena = &upload->arena;
+    /* The storage may check is_new on the first or the last request, so both have it (R1). */
     struct s3_call call = {.method = "POST",
                            .key = upload->key,
                            .answer_bytes_max = ANSWER_MAX,
-                           .is_new = upload->is_new}; /* R1 */
+                           .is_new = upload->is_new};
     upload->mark = http_store_nonce(arena);
     s3__add_properties(upload->store, &call, STR(""), arena);
     s3_call__vendor(upload->store, &call, arena, "resumable", STR("start"));
@@ -72,7 +73,7 @@ static status begin(struct resumable *self, struct diag *diag)
     return began && upload->id.size > 0 ? OK : failed(self, &answer, arena, diag);
 }
 
-/* R4 */
+/* An object with the wrong checksum was damaged on the way, so it is removed (R4). */
 static status check_sum(struct resumable *self, const struct transport_answer *answer,
                         struct arena *arena, struct diag *diag)
 {

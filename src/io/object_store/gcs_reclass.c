@@ -67,7 +67,7 @@ static status set_paths(struct rewrite *rewrite, struct arena *arena, struct dia
     return OK;
 }
 
-/* J3 */
+/* A rewrite replaces all of the object's metadata, so the old values are sent again (J3). */
 static status write_body(struct rewrite *rewrite, const struct json *object, struct arena *arena,
                          struct diag *diag)
 {

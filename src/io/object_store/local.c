@@ -341,7 +341,7 @@ static bool same_bytes(int folder, const char *first, const char *second)
     return same;
 }
 
-/* I2, I3 */
+/* Renaming hides incomplete files, and with is_new it never replaces an existing one (I2, I3). */
 static status make_visible(int folder, const char *temporary, const char *name, bool is_new,
                            struct str location, struct diag *diag)
 {

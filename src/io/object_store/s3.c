@@ -29,7 +29,8 @@ static status s3_prepare(struct object_store *self, struct str folder, struct di
 static status s3_sync(struct object_store *self, const struct str *locations, size_t count,
                       struct diag *diag)
 {
-    (void)self, (void)locations, (void)count, (void)diag; /* O1 */
+    /* A successful put is already durable, so there is nothing to do (O1). */
+    (void)self, (void)locations, (void)count, (void)diag;
     return OK;
 }
 

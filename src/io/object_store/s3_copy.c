@@ -39,7 +39,7 @@ static status copy_some(struct s3_upload *upload, struct parts *parts, struct di
     return OK;
 }
 
-/* Y1 */
+/* Small ranges are gathered in memory, since S3 allows only the last part to be small (Y1). */
 static status send_all(struct s3_upload *upload, struct parts *parts, char *memory,
                        struct diag *diag)
 {
@@ -92,7 +92,8 @@ status s3__compose(struct object_store *self, struct str location, const struct 
             diag_reset(diag);
         result = compose_by_storage(&upload, all, count, diag);
     }
-    if (result.code == STATUS_NOT_IMPLEMENTED) /* Y2 */
+    /* This storage cannot copy parts, so the bytes pass through memory (Y2). */
+    if (result.code == STATUS_NOT_IMPLEMENTED)
         return parts_compose(self, location, all, count, diag);
     return parts_settle(self, location, all, count, result, diag);
 }

@@ -29,8 +29,9 @@ static status list_query(const struct s3_store *store, struct str key, struct st
     buf_init(&query, arena, S3_URL_MAX);
     buf_printf(&query, "encoding-type=url&list-type=2&max-keys=%d&prefix=", OBJECT_PAGE_MAX);
     percent_encode(&query, key, false);
+    /* The slash excludes siblings whose names begin with the folder's name (L1). */
     if (key.size > 0)
-        percent_encode(&query, STR("/"), false); /* L1 */
+        percent_encode(&query, STR("/"), false);
     if (from.size > 0) {
         struct str after = {"", 0};
         TRY(s3__key(store, from, diag, &after));
@@ -94,7 +95,8 @@ static status read_page(const struct s3_store *store, struct str body, struct ar
     struct object_page page = {.next = {"", 0}};
     enum xml_event event = XML_TEXT;
     bool truncated = false;
-    bool is_encoded = str_is(xml_find(body, "EncodingType", arena), "url"); /* L3 */
+    /* Some servers ignore the request to encode keys, so the answer decides (L3). */
+    bool is_encoded = str_is(xml_find(body, "EncodingType", arena), "url");
     TRY(ALLOCATE(arena, page.entries, OBJECT_PAGE_MAX, diag));
     xml_init(&xml, body);
     while (event != XML_END) {
@@ -112,8 +114,9 @@ static status read_page(const struct s3_store *store, struct str body, struct ar
             page.count++;
         }
     }
+    /* The next page begins after a key, because continuation tokens expire (L2). */
     if (truncated && page.count > 0)
-        page.next = page.entries[page.count - 1].location; /* L2 */
+        page.next = page.entries[page.count - 1].location;
     *out = page;
     return OK;
 }

@@ -116,7 +116,7 @@ status s3_upload__copy(struct s3_upload *upload, struct str source_key, uint64_t
     return result;
 }
 
-/* P2 */
+/* If the object has this upload's mark, the upload succeeded even if its answer was lost (P2). */
 bool s3_upload__is_there(struct s3_upload *upload)
 {
     struct transport_answer answer;

@@ -36,7 +36,7 @@ static status put_whole(struct s3_store *store, struct str key, struct str locat
                : http_store_fail(&store->profile, &answer, "write", location, arena, diag);
 }
 
-/* W2 */
+/* An existing object with the same bytes counts as an earlier try whose answer was lost (W2). */
 static status settle(struct s3_store *store, struct str location, struct str body, status result,
                      struct diag *diag)
 {

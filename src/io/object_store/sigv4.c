@@ -110,7 +110,7 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* S3 */
+/* A header's value is signed with its ends trimmed and each run of blanks as one space (S3). */
 static void append_folded(struct buf *buf, struct str value)
 {
     bool space = false;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hadoop_files.c - see hadoop_files.h.
+ * hadoop_files.c - recognizes files that no metadata names but Hadoop's conventions need.
  */
 #include "io/removal/hadoop_files.h"
 

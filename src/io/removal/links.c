@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * links.c - see links.h.
+ * links.c - resolves symbolic links, so that removals compare the real names of files.
  */
 #include "io/removal/links.h"
 

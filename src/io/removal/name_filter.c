@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * name_filter.c - see name_filter.h.
+ * name_filter.c - keeps a set of names in bounded memory, at the price of rare false positives.
  *
  * A name sets one bit in each word of one block, which is one line of the cache.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * referenced_files.c - see referenced_files.h.
+ * referenced_files.c - collects the files that tables refer to, so that none of them is deleted.
  *
  * Memory: a name_filter, and the largest manifest.
  */

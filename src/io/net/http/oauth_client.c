@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * oauth_client.c - see oauth_client.h.
+ * oauth_client.c - gets an OAuth token in exchange for a client's id and secret.
  */
 #include "io/net/http/oauth_client.h"
 

@@ -97,7 +97,7 @@ void transport_close(struct transport *transport)
     mem_free(transport);
 }
 
-/* T2 */
+/* The caller waits for a handle of its own, so at most connections_max are in use (T2). */
 static CURL *take(struct transport *transport)
 {
     CURL *curl = NULL;
@@ -131,7 +131,7 @@ static void give_back(struct transport *transport, CURL *curl)
     (void)sem_post(&transport->free);
 }
 
-/* T1 */
+/* The address is checked here, so that a second DNS look-up cannot avoid the check (T1). */
 static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
     struct exchange *exchange = context;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* peer_silence.c - see the header. */
+/* peer_silence.c - decides when a leader that sends regular pulses has fallen silent. */
 #include "io/net/peer/peer_silence.h"
 
 static void forget_old(struct peer_silence *silence, uint64_t now_ms)

@@ -41,7 +41,7 @@ struct exporter {
     pthread_t thread;
     _Atomic uint64_t epoch_ns;
     _Atomic uint64_t give_up_ns; /* UINT64_MAX until it is closed */
-    uint64_t not_before_ns;      /* E3 */
+    uint64_t not_before_ns;      /* Retry-After forbids requests before this time (E3). */
     uint64_t next_warning_ns;
 
     pthread_mutex_t lock; /* of all that follows */
@@ -237,7 +237,7 @@ static status attempt(struct exporter *exporter, const struct batch *batch, uint
     return result;
 }
 
-/* E3 */
+/* Only temporary failures are retried, and only until the batch's time is up (E3). */
 static status deliver(struct exporter *exporter, const struct batch *batch, struct diag *diag,
                       uint64_t *out_rejected)
 {
