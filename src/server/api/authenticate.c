@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * authenticate.c - see authenticate.h.
+ * authenticate.c - identifies the sender of a request before its handler runs.
  *
  * Credentials that are not valid make a caller without proof, which carries the reason. While
  * access control is off, such a caller is served, because many clients always send some token.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * checking.c - see checking.h.
+ * checking.c - begins the access check of a request to any API, and reports its outcome.
  */
 #include "server/api/checking.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* writing.c - see writing.h. */
+/* writing.c - prepares the node task of a write request, and reads its lock's fencing token. */
 #include "server/api/writing.h"
 
 #include "server/auth/credentials.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * credentials.c - see credentials.h.
+ * credentials.c - reads credentials from request headers, and makes tarn's own tokens.
  *
  * A token is a prefix and 256 random bits as 64 hexadecimal digits. The prefix lets scanners for
  * secrets find it.

@@ -352,7 +352,8 @@ static status read_groups(const struct jwt *jwt, const struct jwt_rules *rules, 
     identity->groups = groups;
     identity->group_count = count;
     identity->unknown_groups = doubt_about(jwt, rules);
-    if (identity->unknown_groups.size == 0 && count < listed) /* C1 */
+    /* Report skipped groups, since a rule may forbid something to their members (C1). */
+    if (identity->unknown_groups.size == 0 && count < listed)
         identity->unknown_groups =
             STR("a group in the token is empty, too long, no text, or has control characters");
     return OK;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * compaction_worth.c - see compaction_worth.h.
+ * compaction_worth.c - estimates whether compacting a table saves more than it costs.
  */
 #include "server/background/compaction_worth.h"
 

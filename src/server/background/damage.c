@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * damage.c - see damage.h.
+ * damage.c - reports a table as damaged when a node finds that one of its files is lost.
  */
 #include "server/background/damage.h"
 

@@ -63,7 +63,8 @@ void maintenance_note(struct maintenance *maintenance, const struct catalog_comm
         return;
     uint64_t hash = command_table_hash(commit->warehouse, &commit->ident);
     struct slot *slot = &maintenance->slots[hash / 2 % SLOTS];
-    if (atomic_load(&slot->hash) != 0) /* C1 */
+    /* Drop the note if the slot is taken, since the daily walk finds the table anyway (C1). */
+    if (atomic_load(&slot->hash) != 0)
         return;
     arena_init(&arena, allocator_heap(), INPUT_BYTES * 4);
     buf_init(&input, &arena, INPUT_BYTES);
@@ -163,7 +164,7 @@ static status submit(struct visit *visit, enum maintenance_kind kind, struct job
     return jobs_submit(jobs, &work, 0, &visit->made[kind]);
 }
 
-/* C2 */
+/* Checks again what is due in the log entry that makes the tasks, so none is made twice (C2). */
 static status decide(struct command *command, struct command_context *context)
 {
     struct visit *visit = command->user;
@@ -199,8 +200,8 @@ static bool is_any_due(const struct maintenance_needs *needs)
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
         if (!needs->advice[kind].is_due)
             continue;
-        if (jobs_kind_queue(str_from(maintenance_kind_name((enum maintenance_kind)kind))) ==
-            NULL) /* C3 */
+        /* Decide nothing if the table needs work that no worker of this version can do (C3). */
+        if (jobs_kind_queue(str_from(maintenance_kind_name((enum maintenance_kind)kind))) == NULL)
             return false;
         due = true;
     }

@@ -55,8 +55,9 @@ struct walk {
     bolt_visit *visit;
     void *context;
     struct diag *diag;
-    uint32_t wanted;     /* LEAF_IS_BUCKET, or 0 for plain keys */
-    uint64_t bytes_left; /* R1 */
+    uint32_t wanted; /* LEAF_IS_BUCKET, or 0 for plain keys */
+    /* This budget ends the walk if a damaged file has cycles or shared pages (R1). */
+    uint64_t bytes_left;
     struct str last_key;
 };
 

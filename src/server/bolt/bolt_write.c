@@ -133,8 +133,9 @@ static void add(struct bolt_writer *writer, size_t height, struct str key, struc
     size_t size = PAGE_HEAD + (level->count + 1) * ELEMENT_SIZE + level->data.size;
     if (writer->out->failed != STATUS_OK)
         return;
+    /* A full branch leaves its last child to the next one, since bbolt needs two in each (W1). */
     if (level->count >= 2 && size + key.size + value.size > BOLT_PAGE_SIZE)
-        pass_up(writer, height, height == 0 ? level->count : level->count - 1); /* W1 */
+        pass_up(writer, height, height == 0 ? level->count : level->count - 1);
     buf_str(&level->data, key);
     buf_str(&level->data, value);
     if (level->data.failed != STATUS_OK)

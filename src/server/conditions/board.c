@@ -48,7 +48,8 @@ static void take_note(struct log *log, const struct condition_note *note)
     struct condition_note clean = *note;
     char texts[3][TEXT_BYTES_MAX];
     struct str *const parts[] = {&clean.subject, &clean.summary, &clean.evidence};
-    for (size_t i = 0; i < COUNTOF(parts); i++) /* B1 */
+    /* Remove secrets before the texts enter the list, where readers can see them (B1). */
+    for (size_t i = 0; i < COUNTOF(parts); i++)
         if (parts[i]->size > 0)
             *parts[i] = redact(&board->secrets, *parts[i], texts[i], sizeof(texts[i]));
     pthread_mutex_lock(&board->lock);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * finding.c - see finding.h.
+ * finding.c - copies, sorts and serializes findings, the form in which conditions are reported.
  */
 #include "server/conditions/finding.h"
 

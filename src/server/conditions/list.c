@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * list.c - see list.h.
+ * list.c - keeps the current conditions of one node in a list of fixed size.
  *
  * L1  Each kind has room for one condition, however many the others have.
  * L2  A condition that lapses has lasted until it was last raised. So one failure never settles a
@@ -54,7 +54,7 @@ static void drop_lapsed(struct condition_list *list, uint64_t now_ms)
     }
 }
 
-/* L1 */
+/* Keeps one place free for each kind, so that no kind can crowd out another (L1). */
 static bool has_room(const struct condition_list *list, enum condition_kind kind)
 {
     size_t of_kind = 0;
@@ -148,7 +148,8 @@ void condition_list_read(struct condition_list *list, struct str node, struct co
         const struct condition *condition = &list->items[i];
         uint64_t age_ms = now.monotonic_ms - u64_min(now.monotonic_ms, condition->first_ms);
         uint64_t lasted_ms = condition->lasted_ms + age_ms;
-        uint64_t seen_ms = condition->lapse_s == 0 /* L2 */
+        /* A condition that lapses counts only up to the time when it was last raised (L2). */
+        uint64_t seen_ms = condition->lapse_s == 0
                                ? lasted_ms
                                : condition->lasted_ms + condition->last_ms - condition->first_ms;
         bool is_member = condition->kind == CONDITION_MEMBER_DOWN;

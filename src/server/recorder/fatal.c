@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fatal.c - see fatal.h.
+ * fatal.c - catches fatal signals, so that the recorder can note them before the process ends.
  */
 #include "server/recorder/fatal.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * record_json.c - see record_json.h.
+ * record_json.c - converts the recorder's records to JSON.
  */
 #include "server/recorder/record_json.h"
 

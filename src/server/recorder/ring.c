@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ring.c - see ring.h.
+ * ring.c - reads and writes the recorder's file, a ring buffer of fixed size.
  */
 #include "server/recorder/ring.h"
 

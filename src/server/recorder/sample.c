@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sample.c - see sample.h.
+ * sample.c - turns metrics into samples for the recorder, and encodes the changes between them.
  */
 #include "server/recorder/sample.h"
 

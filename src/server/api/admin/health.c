@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * health.c - see health.h.
+ * health.c - runs the health checks behind /livez, /readyz and /startupz.
  */
 #include "server/api/admin/health.h"
 

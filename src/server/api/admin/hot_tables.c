@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hot_tables.c - see hot_tables.h.
+ * hot_tables.c - counts commit conflicts to find the tables that have them often.
  *
  * A table's name chooses a slot, which is one word: a part of the name's hash, the second at which
  * its count began, and the count. Another table that meets a slot in use lowers the count, and gets

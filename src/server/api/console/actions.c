@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * actions.c - see actions.h.
+ * actions.c - asks a console user to confirm a change, then sends it to the API.
  */
 #include "server/api/console/actions.h"
 

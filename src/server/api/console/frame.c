@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * frame.c - see frame.h.
+ * frame.c - writes the parts that console pages share, such as navigation, titles and paging.
  */
 #include "server/api/console/frame.h"
 

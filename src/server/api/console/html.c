@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * html.c - see html.h.
+ * html.c - writes escaped HTML, and formats JSON values for the console.
  */
 #include "server/api/console/html.h"
 

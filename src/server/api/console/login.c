@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * login.c - see login.h.
+ * login.c - logs users in to and out of the console, and handles the session cookie.
  */
 #include "server/api/console/login.h"
 

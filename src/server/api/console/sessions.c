@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sessions.c - see sessions.h.
+ * sessions.c - keeps the console's login sessions in this node's memory.
  */
 #include "server/api/console/sessions.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * visit.c - see visit.h.
+ * visit.c - reads the parameters of a console page, and calls the API as its visitor.
  */
 #include "server/api/console/visit.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_keeper.c - see etcd_keeper.h.
+ * etcd_keeper.c - the thread that notifies etcd watchers, expires leases and removes old rows.
  *
  * The thread never waits for the disk: it has at most one entry in flight, and goes on serving the
  * watchers. The rows of a compaction stay for a moment, so that watchers on all nodes that were up

@@ -179,7 +179,8 @@ static status commit(struct hive_call *self, struct str file)
                 : catalog_hive_table_commit(&self->context, before, &self->hive, &body));
     TRY(hive__parse(self, &body, &request.body));
     request.hive = &self->hive;
-    /* Even a file without news becomes the table's. */
+    /* Commit an empty update, so that the client's file still becomes the current metadata
+     * location. */
     if (json_size(json_get(request.body, "updates")) == 0 && !is_view) {
         buf_clear(&body);
         buf_str(&body, STR("{\"updates\":[{\"action\":\"set-properties\",\"updates\":{}}]}"));
@@ -258,10 +259,12 @@ status hive__alter_iceberg(struct hive_call *self, struct hive_value table, stru
     if (str_eq(now.metadata_location, self->hive.file) && expected.size == 0 && !renames)
         /* Delta's writers repeat here what they have put into the log. */
         return now.is_followed ? OK : change_parameters(self, table);
+    /* The client is repeating a commit that has already succeeded (I2). */
     if (was_committed && (renames || str_eq(now.metadata_location, self->hive.file) ||
                           (expected.size > 0 && !str_eq(expected, now.metadata_location))))
-        return OK;                                /* I2 */
-    if (!str_eq(expected, now.metadata_location)) /* I1 */
+        return OK;
+    /* Compare the location even under a Hive lock, since other writers take no lock (I1). */
+    if (!str_eq(expected, now.metadata_location))
         return hive__modified(self, STR(HIVE_METADATA_LOCATION), now.metadata_location, expected);
     self->hive.kind = CATALOG_HIVE_FILE;
     self->hive.id = self->table.id;

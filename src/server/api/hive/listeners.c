@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * listeners.c - see listeners.h.
+ * listeners.c - sets up the listeners of the Hive Metastore API.
  *
  * Spark and PyIceberg show no certificate. So a node that demands one still takes clients without
  * TLS here, if `--hive.user` says who they are.

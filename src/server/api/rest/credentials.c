@@ -226,7 +226,7 @@ static void write_signing(struct json_writer *w, struct api_call *call,
 
 /* --- granting --- */
 
-/* K5 */
+/* Credentials must allow no more than the caller's privileges on the table (K5). */
 static enum access_privilege privilege_of(const struct api_call *call,
                                           const struct table_place *place)
 {
@@ -275,9 +275,10 @@ static status get_keys(struct api_call *call, const struct table_place *place,
 
 static bool gives_keys(const struct api_call *call, const struct table_place *place)
 {
+    /* Static keys open the whole warehouse, so the caller must be allowed to write to it (K5). */
     return !place->is_shared && vend_can(&place->profile) &&
            (place->profile.credentials != STORAGE_CREDENTIALS_STATIC ||
-            call->access.writes_warehouse); /* K5 */
+            call->access.writes_warehouse);
 }
 
 status call__table_keys(struct api_call *call, const struct table_place *place,
@@ -314,7 +315,7 @@ static status write_access(struct api_call *call, const struct table_place *plac
     return OK;
 }
 
-/* K2 */
+/* Adds a hash of the credentials to the ETag, so that a 304 never keeps expired ones (K2). */
 static status add_to_etag(struct api_call *call)
 {
     unsigned char hash[DIGEST_SHA256_SIZE];
@@ -381,7 +382,7 @@ status call__grant(struct api_call *call)
     return refreshes ? answer_credentials(call) : add_access(call);
 }
 
-/* K3 */
+/* The change has already happened, so a lack of credentials must not fail the request (K3). */
 void call__forgive_grant(struct api_call *call)
 {
     bool changed = catalog_op_mutates(call->request.op) && !is_staged(call);

@@ -15,7 +15,8 @@
 #include "server/background/removal/deleted_orphans.h"
 
 enum { ARENA_BYTES = 512 << 20, FILE_BYTES_MAX = 256 << 20, LOOKS_MAX = 12 };
-enum { TAKEN_MAX = 1000, FRESH_MAX = 4, SEARCHES_MAX = 4 }; /* S2, S3 */
+/* These limit the lookups of existing files in the store and in the journal (S2, S3). */
+enum { TAKEN_MAX = 1000, FRESH_MAX = 4, SEARCHES_MAX = 4 };
 
 struct look {
     struct api_call *call;

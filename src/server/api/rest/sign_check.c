@@ -152,7 +152,7 @@ static bool is_plain_escape(struct str rest, bool in_query)
     return in_query || !slash;
 }
 
-/* G1 */
+/* Refuses characters that could make the signed path differ from the checked one (G1). */
 static bool is_plain_uri(struct str uri)
 {
     bool in_query = false;
@@ -449,7 +449,7 @@ static bool is_known_vendor_header(struct str name)
     return false;
 }
 
-/* G4 */
+/* Allows only known x-amz- headers, and copies only from inside the table (G4). */
 static status check_headers(const struct sign_place *place, const struct sign_wanted *wanted,
                             struct arena *arena, struct diag *diag)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * files.c - see files.h.
+ * files.c - gives a node access to a Delta table's files, and publishes Delta commits.
  */
 #include "server/background/delta/files.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * watch.c - see watch.h.
+ * watch.c - polls followed Delta and Hudi tables, and makes a task for each that is behind.
  *
  * W1  A look is one request: does the next version exist? For Hudi it is a read and a listing. A
  *     table that has not changed for an hour gets one in each SELDOM passes.
@@ -51,7 +51,7 @@ struct look {
     bool yields; /* that task is parked, and gives way to a new commit */
 };
 
-/* W3 */
+/* Holds back a new task while the table's last one is unfinished or has just failed (W3). */
 static status read_last_task(struct look *look, struct kv_reader *view)
 {
     struct jobs_context jobs = {.view = view, .arena = look->arena, .diag = &look->diag};
@@ -126,7 +126,7 @@ static bool is_behind_hudi(struct look *look)
     return is_behind && (!look->has_task || look->mark != look->last->mark);
 }
 
-/* W2 */
+/* Checks whether the log still has the commit that was read, since it may be recreated (W2). */
 static bool is_replaced(struct look *look)
 {
     struct delta_table_files files = {.warehouse = &look->table.warehouse};
@@ -150,8 +150,9 @@ static bool is_behind(struct look *look)
     const struct delta_state *state = &look->log.state;
     bool is_thorough = (look->watch->passes + look->table.id) % SELDOM == 0, found = false;
 
+    /* Idle tables are checked only in thorough passes, which saves requests (W1). */
     if ((look->has_task && !look->yields) || look->log.commit_count > 0 ||
-        (!is_thorough && look->log.updated_ms < look->now_ms - IDLE_MS)) /* W1 */
+        (!is_thorough && look->log.updated_ms < look->now_ms - IDLE_MS))
         return false;
     if (look->log.hudi_state.size > 0)
         return is_behind_hudi(look);
@@ -162,8 +163,8 @@ static bool is_behind(struct look *look)
         return false;
     if (is_ok(has_version(look, state->version, ".json", &found)) && found)
         return is_replaced(look);
-    return !is_ok(has_version(look, state->version, ".checkpoint.parquet", &found)) ||
-           !found; /* W2 */
+    /* If the version has neither commit nor checkpoint, the log was cleaned or recreated (W2). */
+    return !is_ok(has_version(look, state->version, ".checkpoint.parquet", &found)) || !found;
 }
 
 static status submit(struct command *command, struct command_context *context)

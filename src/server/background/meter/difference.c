@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * difference.c - see difference.h.
+ * difference.c - updates a table's storage usage from changed manifests, without a listing.
  *
  * D1  A file that has left a line of snapshots does not come back. A commit that adds it again has
  *     it counted twice until the next listing.
@@ -136,7 +136,7 @@ static uint64_t less(uint64_t value, uint64_t by)
     return value - u64_min(value, by);
 }
 
-/* D3 */
+/* Counts added bytes as hot, and takes removed bytes from the warmest class first (D3). */
 static void change_holder(struct usage_bytes *bytes, enum usage_holder holder, uint64_t before,
                           uint64_t after)
 {

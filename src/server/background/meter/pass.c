@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pass.c - see pass.h.
+ * pass.c - measures the storage that a warehouse's tables use, and stores the results.
  *
  * P1  No commit does anything for the meters. A pass finds changed tables by their versions.
  * P2  A listing that nobody has asked for waits in proportion to the last one's files, a day at
@@ -220,7 +220,7 @@ static status look_at_table(struct catalog_context *context, void *user)
                             is_named && !table->is_hive ? &visit->named->ident : NULL);
 }
 
-/* P2 */
+/* Unless a listing was asked for, a table with more files waits longer, up to a day (P2). */
 static bool may_list(const struct pass *pass, const struct usage_numbers *numbers)
 {
     return pass->wish->is_asked ||
@@ -264,7 +264,8 @@ static status measure(struct visit *visit)
     }
     TRY(buf_finish(&group->links, "the links of a table", pass->diag));
     visit->result.links = buf_view(&group->links);
-    visit->result.deleted = now.missing > 0 ? 0 : visit->result.deleted; /* a loss is no saving */
+    /* Missing files also shrink the listing. Do not report them as freed bytes. */
+    visit->result.deleted = now.missing > 0 ? 0 : visit->result.deleted;
     *(follows ? &pass->sums->followed : &pass->sums->listed) += 1;
     now.version = group->table.version;
     now.current = (uint64_t)group->table.current;
@@ -277,7 +278,7 @@ static status measure(struct visit *visit)
     return OK;
 }
 
-/* P3 */
+/* Counts what a removed table has left behind as part of the rest of its warehouse (P3). */
 static status settle_gone(struct visit *visit)
 {
     struct pass *pass = visit->pass;

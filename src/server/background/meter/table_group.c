@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_group.c - see table_group.h.
+ * table_group.c - collects the snapshots that hold files in a table's folders, for metering.
  */
 #include "server/background/meter/table_group.h"
 

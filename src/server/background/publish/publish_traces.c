@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* publish_traces.c - see publish_traces.h. */
+/* publish_traces.c - remembers a commit's trace until its metadata file is written. */
 #include "server/background/publish/publish_traces.h"
 
 #include "state/kv/keys.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * borrowed_folders.c - see borrowed_folders.h.
+ * borrowed_folders.c - finds the folders outside its own in which a table has files.
  *
  * F1  The manifests of the last snapshot that was read before are passed over, so the cost follows
  *     the commits since then, and not the size of the table.
@@ -73,7 +73,7 @@ static status add_place(struct reading *reading, struct str place, bool is_file)
     return add_folder(reading, borrowing_folder(place, is_file));
 }
 
-/* F3 */
+/* Also records the targets of symbolic links, since owners know their files by those (F3). */
 static status add_real_names(struct reading *reading, struct str place, bool is_file)
 {
     struct str real;
@@ -168,7 +168,8 @@ static status read_snapshot(struct reading *reading, const struct catalog_held *
     struct json_iter iter = json_iter(snapshot->inline_);
     const struct json *value;
     struct str bytes;
-    reading->passes_over = snapshot->ordinal < reading->read_below; /* F1 */
+    /* Skip what was read before, so that the cost depends only on the new commits (F1). */
+    reading->passes_over = snapshot->ordinal < reading->read_below;
     while (json_next(&iter, NULL, &value)) {
         struct manifest_file line = referenced_files_unlisted(STR(""));
         if (json_as_str(value, &line.path))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * borrowers.c - see borrowers.h.
+ * borrowers.c - keeps track of which tables use files in the folders of other tables.
  *
  * No commit does anything for these rows. A walk compares the version of each table with its mark,
  * and lists the tables that are unread.
@@ -101,7 +101,7 @@ static status walk(struct borrowers *borrowers, struct catalog_context *scratch)
     return OK;
 }
 
-/* U1 */
+/* Reuses the last walk only if it is recent and began no earlier than `since_ns` (U1). */
 static status list_unread(struct update *update, uint64_t since_ns)
 {
     struct borrowers *borrowers = update->all;
@@ -171,7 +171,7 @@ static bool matters(const struct update *update, const struct unread *other)
     return other->table.table != 0 && !is_own;
 }
 
-/* U2 */
+/* An unreadable table may need any file, but it blocks only its own tenant's deletions (U2). */
 static status unreadable(struct update *update, const struct unread *table, status why)
 {
     struct str text = arena_copy(&update->arena, str_from(diag_message(update->diag, why.code)));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * delete_batch.c - see delete_batch.h.
+ * delete_batch.c - checks that a batch of files is safe to delete, and deletes it.
  *
  * X1  Tables are held for one request to the storage, and released after it, also if it fails.
  * X2  If the process dies while it holds tables, the process that continues the job releases them.
@@ -86,8 +86,10 @@ static uint64_t now_ns(void)
 
 /* The right to send requests that delete files. */
 struct permit {
-    uint64_t until_ns;     /* X3 */
-    uint64_t term;         /* X7 */
+    /* No request begins after this time, since the hold on the tables may end (X3). */
+    uint64_t until_ns;
+    /* A majority must confirm that this node still leads in this term (X7). */
+    uint64_t term;
     uint64_t confirmed_ns; /* when the leader last asked the majority */
 };
 
@@ -146,7 +148,7 @@ static struct str folder_of(struct str file)
     return str_slice(file, 0, (size_t)str_rfind(file, '/'));
 }
 
-/* X4 */
+/* Manifests may name any file, so this checks that the folder is the table's alone (X4). */
 static status is_foreign(const struct delete_batch *batch, struct catalog_context *context,
                          uint64_t table, struct str file, bool *out)
 {
@@ -171,7 +173,8 @@ static status leave_foreign(struct delete_batch *batch, struct catalog_context *
         if (!str_eq(folder, folder_of(batch->names[i])))
             TRY(is_foreign(batch, context, table, batch->names[i], &stays));
         folder = folder_of(batch->names[i]);
-        if (stays || (is_of_follower && !str_ends(folder, STR("/" DELTA_ICEBERG_FOLDER)))) /* X5 */
+        /* Outside _iceberg, the files of a followed table belong to its writers (X5). */
+        if (stays || (is_of_follower && !str_ends(folder, STR("/" DELTA_ICEBERG_FOLDER))))
             example = batch->names[i];
         else
             batch->names[count++] = batch->names[i];
@@ -254,7 +257,7 @@ static struct journal journal_of(const struct delete_batch *batch)
     return (struct journal){batch->store, batch->referenced->warehouse->location};
 }
 
-/* X6 */
+/* Writes the names to the journal before the files are deleted, unless the disk is full (X6). */
 static status record(struct delete_batch *batch)
 {
     if (!batch->host->has_journal || batch->is_unrecorded || batch->count == 0)
@@ -335,7 +338,8 @@ status delete_batch_flush(struct delete_batch *batch)
     status result = delete_unneeded(batch, &permit);
     batch->count = 0;
     arena_reset(&batch->arena);
-    if (host->hold != NULL) { /* X1 */
+    /* Release the tables even after a failure, so that they can commit again (X1). */
+    if (host->hold != NULL) {
         status released = host->hold(host, batch->job, false, batch->diag);
         result = is_ok(result) ? released : result;
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * deleted_orphans.c - see deleted_orphans.h.
+ * deleted_orphans.c - stores and reads the Bloom filter of a table's deleted orphan files.
  *
  * A file in _tarn/journal/filters/<hash of the table's uuid> has the number of names and a hash of
  * the bits, each as 8 bytes in little-endian order, and then the bits. That hash is also its name.

@@ -39,7 +39,8 @@ enum {
     ARENA_MAX_BYTES = 256 << 20
 };
 static const uint64_t second_ns = UINT64_C(1000000000);
-static const uint64_t patience_ns = UINT64_C(200000000); /* J1 */
+/* The queue waits this long for a purge before it goes on to the next job (J1). */
+static const uint64_t patience_ns = UINT64_C(200000000);
 static const uint64_t pause_ns_max = UINT64_C(86400) * 1000000000;
 
 struct waiting {
@@ -308,7 +309,7 @@ static status apply_ending(struct command *command, struct command_context *cont
 
 static const struct command_operation end_holds = {"FILES_RELEASE", apply_ending};
 
-/* J5 */
+/* A new leader releases the tables that interrupted searches for orphans still hold (J5). */
 static status end_left_holds(struct drop_queue *queue, struct arena *arena, struct diag *diag)
 {
     uint64_t term = node_term(queue->node);
@@ -326,7 +327,7 @@ static status end_left_holds(struct drop_queue *queue, struct arena *arena, stru
     return result;
 }
 
-/* J4 */
+/* Skips the pause after a round that finished several jobs, to keep up with many drops (J4). */
 static uint64_t pause_of(const struct drop_queue *queue)
 {
     return queue->finished_count > 1 ? 0 : queue->passed_count > 0 ? patience_ns : second_ns;

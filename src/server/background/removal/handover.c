@@ -46,7 +46,8 @@ struct question {
     bool is_made; /* that task exists */
     uint64_t visited;
     uint64_t asked_ns;
-    uint64_t holding_up_ns;           /* A5 */
+    /* This is how long the leader has been deleting while other tasks wait for a worker (A5). */
+    uint64_t holding_up_ns;
     char progress[JOBS_PROGRESS_MAX]; /* of the task, as the whole shows it */
     size_t progress_size;
     bool has_ended;
@@ -147,11 +148,12 @@ static status apply_submit(struct command *command, struct command_context *cont
     const struct catalog_drop_job *job = question->handover->job;
     const struct jobs_task *whole = question->host->task;
     struct jobs_context *jobs = &context->jobs;
+    /* The task gets one attempt, since the leader itself decides what follows a failure (A3). */
     struct jobs_work work = {.kind = STR(JOBS_FIND_UNNEEDED),
                              .queue = question->handover->queue,
                              .band = JOBS_INTERACTIVE, /* a thread of the leader waits */
                              .has_band = true,
-                             .attempts_max = 1}; /* A3 */
+                             .attempts_max = 1};
     struct jobs_task task;
     if (whole != NULL) {
         work.owner = whole->work.owner;
@@ -162,7 +164,8 @@ static status apply_submit(struct command *command, struct command_context *cont
                      (unsigned)job->warehouse, job->object_id, whole != NULL ? whole->id : 0);
     TRY(jobs_name_reserve(jobs, &work.unique));
     TRY(write_input(question, jobs, &work.input));
-    TRY(jobs_cancel_named(jobs, work.unique)); /* A4 */
+    /* Cancel any task that an earlier leader has left for the same work (A4). */
+    TRY(jobs_cancel_named(jobs, work.unique));
     TRY(jobs_submit(jobs, &work, 0, &task));
     question->task = task.id;
     inbox_set_task(question->host->inboxes, &question->inbox, task.id); /* before a worker has it */
@@ -316,7 +319,8 @@ static status step(struct question *question, bool *out_is_idle)
     if (question->has_ended)
         return OK;
     inbox_take(question->host->inboxes, &question->inbox, &question->names, &page, &is_informed);
-    if (news.state == JOBS_DONE && /* A2 */
+    /* Trust the result only if the worker fetched all sources and all its names arrived (A2). */
+    if (news.state == JOBS_DONE &&
         (!is_informed || !news.has_counts || news.files != question->visited + page.count))
         return end_badly(question, true, "its result does not match its requests", STR(""));
     *out_is_idle = page.count == 0;

@@ -213,7 +213,8 @@ static status choose_queue(struct plan *plan, struct catalog_context *context)
     uint64_t namespace_id = 0;
     bool is_on = false, has_access_control = false;
     TRY(access_switch_read(context->view, context->diag, &is_on, &has_access_control));
-    if (has_access_control && !plan->is_one_table) /* H2 */
+    /* A worker with privileges on one table must not get the files of another deleted (H2). */
+    if (has_access_control && !plan->is_one_table)
         return OK;
     TRY(find_name(plan, context, &namespace_id));
     if (wish.name.size > 0 || wish.has_above)
@@ -319,7 +320,8 @@ bool handover_begin(struct handover *handover)
         return false;
     arena_init(&plan.file, allocator_heap(), FILE_ARENA_BYTES);
     arena_init(&plan.name, allocator_heap(), FILE_ARENA_BYTES);
-    status result = make_plan(&plan); /* H3 */
+    /* A failure is not reported here, since the leader then does the work itself (H3). */
+    status result = make_plan(&plan);
     diag_reset(handover->referenced->diag);
     arena_deinit(&plan.name);
     arena_deinit(&plan.file);

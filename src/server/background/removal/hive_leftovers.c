@@ -196,7 +196,7 @@ static status find_used(struct batch *batch)
     return buf_finish(&batch->used, "the folders of partitions", batch->diag);
 }
 
-/* F2 */
+/* A newer file may belong to a table or partition that the catalog does not know yet (F2). */
 static bool is_later(const struct catalog_leftover *leftover, const struct object_entry *file)
 {
     return !has_copies(leftover) && file->modified_ms > leftover->newest_ms;
@@ -222,7 +222,8 @@ static status may_go(struct batch *batch, const struct object_entry *file, bool 
     if (original.data == NULL)
         return FAIL(batch->diag, NOMEM, "no memory for the name of a file");
     status found = batch->store->ops->size(batch->store, original, batch->diag, &bytes);
-    *out = is_ok(found) && bytes == file->bytes; /* F4 */
+    /* Delete a copy only while its original exists and has the same size (F4). */
+    *out = is_ok(found) && bytes == file->bytes;
     if (found.code != STATUS_NOT_FOUND)
         return found;
     diag_reset(batch->diag);
@@ -284,8 +285,9 @@ static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
         TRY(batch->store->ops->list(batch->store, batch->current.folder, buf_view(&from),
                                     &batch->scratch, batch->diag, &page));
         batch->is_due = true;
+        /* Check the row after the listing, so that the page has no file of a later table (F1). */
         if (batch->current.is_stored)
-            TRY(propose(batch, &take)); /* F1 */
+            TRY(propose(batch, &take));
         if (!batch->is_due)
             return OK;
         TRY(delete_page(batch, &page, outcome));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * inboxes.c - see inboxes.h.
+ * inboxes.c - passes file names between the leader and a worker that searches for unneeded files.
  */
 #include "server/background/removal/inboxes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * journal.c - see journal.h.
+ * journal.c - writes, searches and trims the journal of which files were deleted and why.
  *
  * A segment is written once, and has one batch of files:
  *
@@ -87,7 +87,8 @@ status journal_deleted(struct journal journal, const struct deletion_cause *caus
                        const struct str *files, size_t count, struct diag *diag)
 {
     struct str folder = count > 0 ? files[0] : journal.root;
-    for (size_t i = 0; i < count; i++) { /* N1 */
+    /* Use a folder that contains all the files, so a search finds them by their paths (N1). */
+    for (size_t i = 0; i < count; i++) {
         ASSERT(catalog_location_within(files[i], journal.root));
         while (folder.size > journal.root.size &&
                (folder.size >= files[i].size || !catalog_location_within(files[i], folder)))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * journal_keeper.c - see journal_keeper.h.
+ * journal_keeper.c - the leader's thread that trims the deletion journals once a day.
  */
 #include "server/background/removal/journal_keeper.h"
 

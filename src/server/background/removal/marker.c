@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * marker.c - see marker.h.
+ * marker.c - reads and writes the file that says which cluster owns a warehouse.
  *
  * _tarn/owner.json is {"cluster-id":"..","counter":n,"token":".."}. The only conditional write that
  * all stores have is the creation of a file. So a renewal first creates _tarn/renewal-<counter>,

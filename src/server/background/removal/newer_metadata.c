@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * newer_metadata.c - see newer_metadata.h.
+ * newer_metadata.c - searches the store for commits to a table that the catalog does not know.
  *
  * A file is unknown if neither the table nor its metadata log names it, and if its number is not
  * below the numbers in that log. Files of other tables in the same folder have another uuid.

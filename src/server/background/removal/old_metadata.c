@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * old_metadata.c - see old_metadata.h.
+ * old_metadata.c - deletes metadata files that are past a table's metadata log and retention.
  *
  * Each metadata file has a log of the files before it, by default a hundred. So the oldest file in
  * the table's log leads to the next hundred, and so on. These files are the links of a chain.
@@ -165,7 +165,8 @@ static status clean(struct cleaning *cleaning)
     TRY(hadoop_files_read(cleaning->job->store, cleaning->job->place->location, &cleaning->names,
                           cleaning->diag, &cleaning->hadoop));
     TRY(find_links(cleaning));
-    for (size_t i = BUF_COUNT(cleaning->links, struct str); i-- > 0 && has_more;) /* M2 */
+    /* Delete the oldest files first, so that a crash does not break the chain (M2). */
+    for (size_t i = BUF_COUNT(cleaning->links, struct str); i-- > 0 && has_more;)
         TRY(clean_link(cleaning, BUF_ITEMS(cleaning->links, struct str)[i], &has_more));
     return OK;
 }

@@ -52,10 +52,12 @@ struct search {
     struct referenced_files referenced;
     struct catalog_drop_job table;
     struct delete_batch batch;
-    struct delete_batch condemned; /* O10 */
+    /* These orphans are only noted in the journal, and stay for their grace time (O10). */
+    struct delete_batch condemned;
     struct deletion_cause verdict;
     struct name_filter due;
-    struct deleted_orphans going; /* O11 */
+    /* This filter must have each orphan before that orphan is deleted (O11). */
+    struct deleted_orphans going;
     bool has_saved_going;
     struct hadoop_files hadoop;
     struct arena *arena; /* for the report */
@@ -68,7 +70,7 @@ struct search {
     size_t found_capacity;
 };
 
-/* O4 */
+/* Judges only the paths that table writers use, since the folder may hold other things (O4). */
 static bool is_ours(const struct search *search, struct str location)
 {
     struct str rest = str_from_pos(location, search->job->folder.size);
@@ -99,7 +101,7 @@ static struct journal journal_of(const struct search *search)
     return (struct journal){search->job->store, search->job->warehouse->location};
 }
 
-/* O10 */
+/* With a grace time, an orphan is deleted only once the journal has it as due (O10). */
 static bool is_due(const struct search *search, struct str location)
 {
     return search->rules->grace_ms == 0 ||
@@ -107,7 +109,7 @@ static bool is_due(const struct search *search, struct str location)
                            str_from_pos(location, search->job->warehouse->location.size));
 }
 
-/* O11 */
+/* Saves the filter before the first deletion, so that commits can detect deleted files (O11). */
 static status save_going(struct delete_batch *batch)
 {
     struct search *search = CONTAINER_OF(batch, struct search, batch);
@@ -152,7 +154,7 @@ static status check_not_later(struct search *search, struct str location, struct
                 STR_ARG(location));
 }
 
-/* O5 */
+/* Stops the search if an unknown table lies here, since its files look like orphans (O5). */
 static status check_metadata(struct search *search, const struct object_entry *entry,
                              struct arena *arena)
 {
@@ -277,7 +279,7 @@ static status look_at_tables(struct search *search, uint64_t slice, uint64_t sli
                 STR_ARG(referenced->why));
 }
 
-/* O2 */
+/* If the listing spelled names differently, needed files would look like orphans (O2). */
 static status check_spelling(const struct search *search)
 {
     if (search->recognised != search->referenced.known.count)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ownership.c - see ownership.h.
+ * ownership.c - renews warehouse markers, which prove that this cluster may delete files there.
  *
  * N1  A renewal is in the log before its marker is written. So the marker of the owner has the
  *     token of its newest renewal or, after a crash between the two, of the renewal before.
@@ -31,7 +31,8 @@
 enum { SLOTS = 32, ARENA_BYTES = 256 << 20, STEPS_MAX = 16, IMPORTED_COUNTED = 1000 };
 enum { RENEWAL_MS = 30000, RENEWAL_MS_A_WAREHOUSE = 250, LOOK_AGAIN_MS = 3000 };
 static const uint64_t second_ns = UINT64_C(1000000000);
-static const uint64_t renewal_ns_max = UINT64_C(20000000000); /* N4 */
+/* A slower renewal is abandoned, since another cluster may own the marker by then (N4). */
+static const uint64_t renewal_ns_max = UINT64_C(20000000000);
 
 /* Warehouses share a slot by their id. */
 struct slot {
@@ -43,7 +44,8 @@ struct slot {
 struct ownership {
     struct ownership_config config;
     uint64_t started_ms;
-    atomic_bool is_copy;     /* N3 */
+    /* The node started from a copied folder, so a matching marker proves nothing yet (N3). */
+    atomic_bool is_copy;
     pthread_mutex_t copying; /* held while that is settled */
     /* For the thread alone. */
     uint64_t leads_since_ms; /* by the log's time; 0: this node does not lead */
@@ -59,7 +61,8 @@ struct look {
     struct diag *diag;
     struct catalog_warehouse warehouse;
     struct object_store *store;
-    bool is_recorded; /* N5 */
+    /* The cluster's version is new enough to store renewals in the state (N5). */
+    bool is_recorded;
     struct owner_row row, next;
     struct marker marker;
     uint64_t read_ns;
@@ -198,7 +201,8 @@ static status write_marker(struct look *look)
     if (node == NULL)
         return FAIL(look->diag, NOMEM, "could not renew the marker of a warehouse: no memory");
     node_status(look->all->config.node, node);
-    if (!node->is_leader || wall_ns(look->all) - look->read_ns > renewal_ns_max) /* N4 */
+    /* After a long pause, the marker may already belong to another cluster (N4). */
+    if (!node->is_leader || wall_ns(look->all) - look->read_ns > renewal_ns_max)
         return FAIL(look->diag, UNAVAILABLE, "the marker of the warehouse is being renewed");
     const struct marker marker = {true, str_from(node->cluster_id), look->row.counter,
                                   look->row.token};
@@ -264,7 +268,8 @@ static status settle(struct look *look, uint32_t warehouse, bool renews)
     TRY(read_both(look, warehouse));
     if (atomic_load(&look->all->is_copy))
         return refuse(look, OWNER_COPY);
-    if (!look->is_recorded) /* N5 */
+    /* A cluster too old to store renewals owns only the warehouses without a marker (N5). */
+    if (!look->is_recorded)
         return look->marker.exists ? refuse(look, OWNER_OTHER) : OK;
     for (int i = 0; i < STEPS_MAX && !is_proved; i++) {
         status result = step(look, &renews, &is_proved);

@@ -70,8 +70,9 @@ struct purge {
     struct name_set manifests;      /* of this pass; forgetting one only costs time */
     struct name_set files;          /* likewise */
     struct referenced_files shared; /* files that other tables in the same place name (I6) */
-    struct name_filter candidates;  /* I7 */
-    bool has_missed;                /* some candidates could not be read */
+    /* Other tables are searched only for these files, which the purge may delete (I7). */
+    struct name_filter candidates;
+    bool has_missed; /* some candidates could not be read */
     struct delete_batch batch;
     uint64_t table;          /* whose expired snapshots are purged; 0: none */
     struct str delta_folder; /* the table's, if tarn has written a Delta log there */
@@ -126,7 +127,7 @@ static void keep(struct purge *purge, struct str location, const char *why, uint
     ++*count;
 }
 
-/* I10 */
+/* A file written after the drop or the expiry only reuses the old name, so it must stay (I10). */
 static status is_rewritten(struct purge *purge, struct str inside, bool *out)
 {
     struct object_store *store = purge->store;
@@ -190,7 +191,8 @@ static status read_file(struct purge *purge, struct arena *arena, struct str loc
 {
     struct diag diag = {.count = 0};
     struct str inside;
-    ASSERT(purge->view == NULL); /* I5 */
+    /* No snapshot of the state may stay open while a file is read (I5). */
+    ASSERT(purge->view == NULL);
     *out_found = false;
     arena_reset(arena);
     status result = find_in_store(purge, location, &diag, &inside);
@@ -254,8 +256,9 @@ static status remove_data_file(void *context, struct str path)
     struct str inside;
     bool fresh = false;
     TRY(add_seen(purge, &purge->files, path, &fresh));
+    /* A file that is no candidate was not looked for in other tables, so it must stay (I7). */
     if (!fresh || (candidates != NULL && is_ok(find_in_store(purge, path, NULL, &inside)) &&
-                   !name_filter_has(candidates, inside))) /* I7 */
+                   !name_filter_has(candidates, inside)))
         return OK;
     return remove_file(purge, path);
 }
@@ -288,7 +291,8 @@ static status remove_manifest(void *context, const struct manifest_file *line)
 {
     struct purge *purge = context;
     bool fresh = false;
-    ASSERT(purge->now.progress.step == CATALOG_PURGE_MANIFESTS); /* I1 */
+    /* A manifest is deleted only after the files that it lists (I1). */
+    ASSERT(purge->now.progress.step == CATALOG_PURGE_MANIFESTS);
     TRY(add_seen(purge, &purge->manifests, line->path, &fresh));
     return fresh ? remove_file(purge, line->path) : OK;
 }
@@ -314,7 +318,8 @@ static status visit_content(struct purge *purge, const struct catalog_file *file
 
 static status remove_named(struct purge *purge, const struct catalog_file *file)
 {
-    ASSERT(purge->now.progress.step > CATALOG_PURGE_MANIFESTS); /* I1 */
+    /* These files may lead to manifests, so the manifests must be deleted first (I1). */
+    ASSERT(purge->now.progress.step > CATALOG_PURGE_MANIFESTS);
     return file->kind == CATALOG_FILE_MANIFEST ? OK : remove_file(purge, file->location);
 }
 
@@ -353,12 +358,14 @@ static status advance(struct purge *purge, bool is_end)
 {
     struct catalog_purge_progress *progress = &purge->now.progress;
     uint64_t removed = purge->batch.removed;
-    ASSERT(purge->batch.count == 0 && progress->step < CATALOG_PURGE_ROWS); /* I4 */
+    /* The stored progress must not cover files that still wait in the batch (I4). */
+    ASSERT(purge->batch.count == 0 && progress->step < CATALOG_PURGE_ROWS);
     progress->removed += removed;
     progress->kept |= purge->batch.left > 0;
     purge->batch.removed = 0;
+    /* Sync first, so that a power failure cannot bring back files that nothing names (I3). */
     if (removed > 0)
-        TRY(purge->store->ops->sync(purge->store, NULL, 0, purge->diag)); /* I3 */
+        TRY(purge->store->ops->sync(purge->store, NULL, 0, purge->diag));
     if (is_end && !progress->kept) {
         progress->step++;
         progress->position = 0;
@@ -412,7 +419,8 @@ static status run_steps(struct purge *purge)
 {
     struct arena arena;
     status result = OK;
-    ASSERT(!purge->shared.unsure); /* I6 */
+    /* Nothing may be deleted until it is certain which files other tables need (I6). */
+    ASSERT(!purge->shared.unsure);
     arena_init(&arena, allocator_heap(), ROW_ARENA_BYTES_MAX);
     while (is_ok(result) && purge->now.progress.step < CATALOG_PURGE_ROWS) {
         bool end = false;
@@ -633,7 +641,7 @@ out:
     return result;
 }
 
-/* I6 */
+/* Keeps every file and fails this try, since it is unknown which files other tables need (I6). */
 static status wait_until_sure(struct purge *purge)
 {
     purge->now.progress.kept = true;

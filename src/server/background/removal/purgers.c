@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * purgers.c - see purgers.h.
+ * purgers.c - runs purges in threads of their own, so that a large table does not delay others.
  *
  * Purges read side by side. But a warehouse has one hold (hold.c), so those of one warehouse take
  * turns at deleting, in the order in which they asked.

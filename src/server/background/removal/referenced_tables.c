@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * referenced_tables.c - see referenced_tables.h.
+ * referenced_tables.c - collects the files that the tables in one location still need.
  *
  * A snapshot of the state is held while names are read from rows, never while files are read.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * unused_specs.c - see unused_specs.h.
+ * unused_specs.c - finds the partition specs that an expiry may remove, as no manifest uses them.
  */
 #include "server/background/removal/unused_specs.h"
 

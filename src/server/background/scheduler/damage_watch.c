@@ -71,15 +71,16 @@ static void take_verdict(struct scheduler *scheduler, const struct checked *chec
                                            checked->task.started_ms, checked->task.ended_ms,
                                            json_i64_or(checked->result, "damaged", 0) > 0};
     struct damage_verdict *place = place_of(&scheduler->damage, verdict.table);
+    /* Of two checks that overlap, the one that began later counts (D2). */
     if (place != NULL && place->table == verdict.table && place->started_ms > verdict.started_ms)
-        return; /* D2 */
+        return;
     if (place != NULL)
         *place = verdict;
     if (!verdict.is_damaged)
         condition_clear(scheduler->log, CONDITION_TABLE_DAMAGED, checked->subject);
 }
 
-/* D4 */
+/* Compares the UUID, since the name may belong to another table by now (D4). */
 static bool has_table(struct catalog_context *catalog, const struct checked *checked)
 {
     uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
@@ -129,7 +130,8 @@ static void raise_verdict(struct scheduler *scheduler, struct catalog_context *c
     if (now_ms < verdict->checked_ms + AGAIN_MS)
         return;
     struct entry entry = {.given = &checked.task};
-    verdict->checked_ms = now_ms; /* D3 */
+    /* Check the table again each day, so that the condition ends when its files are back (D3). */
+    verdict->checked_ms = now_ms;
     (void)is_ok(scheduler__propose(scheduler, &check_again, &entry, catalog->arena, catalog->diag));
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* zones.c - see zones.h. */
+/* zones.c - reads this machine's time zone files for job schedules. */
 #include "server/background/scheduler/zones.h"
 
 enum { NAME_MAX_SIZE = 64 };

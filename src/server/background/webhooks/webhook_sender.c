@@ -108,7 +108,8 @@ static status read_page(const struct round *round, bool from_oldest, struct aren
                                       .options = webhook_sender->options,
                                       .diag = diag};
     const struct jobs_owner owner = {round->hook.owner, round->hook.owner_facts};
-    status result = access_as_owner(&context, &owner, may_read_feed, &round->hook); /* Q5 */
+    /* Check in the same snapshot that the webhook's owner may still read the events (Q5). */
+    status result = access_as_owner(&context, &owner, may_read_feed, &round->hook);
     if (is_ok(result))
         result = catalog_read(&context, &request, &response);
     kv_snapshot_close(snapshot);
@@ -144,7 +145,7 @@ static struct str request_of(const struct json *events, size_t at)
     return request;
 }
 
-/* Q1, Q3 */
+/* A round sends its next message only while it has time left and this node still leads (Q1, Q3). */
 static bool may_go_on(struct round *round)
 {
     struct webhook_sender *webhook_sender = round->webhook_sender;
@@ -312,7 +313,7 @@ static bool is_under_way(const struct webhook_sender *webhook_sender,
     return false;
 }
 
-/* Q4 */
+/* Doubles the wait after each failed delivery, up to BACKOFF_MAX_S (Q4). */
 static bool is_due(const struct webhook_sender *webhook_sender, const struct catalog_webhook *hook)
 {
     uint64_t failures = hook->progress.failures;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_import.c - see etcd_import.h.
+ * etcd_import.c - authorizes and applies the steps that `tarn import --from-etcd` sends.
  */
 #include "server/api/etcd/transfer/etcd_import.h"
 

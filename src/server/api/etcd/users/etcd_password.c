@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_password.c - see etcd_password.h.
+ * etcd_password.c - checks and sets the passwords of etcd users.
  *
  * The slow hash of a password is one of tarn's own tokens, and the state has the SHA-256 of that.
  * So a login writes nothing. A client may also give a token as its password, and gets it back. A
@@ -235,7 +235,8 @@ static status find_password(struct etcd_call *call, struct etcd_hashing *out, bo
     /* Before there is an administrator, a password proves nothing. */
     *out_is_tried = access.is_initialized && (has_password || access.is_enforced) &&
                     request->password.size <= PASSWORD_SIZE_MAX;
-    if (!has_password) /* P1 */
+    /* Hash with dummy settings, so that timing does not reveal which users exist (P1). */
+    if (!has_password)
         out->stored = (struct users_password){COST, STR("nobody"), STR("")};
     out->is_enforced = access.is_enforced;
     return TEXT_PRINTF(exchange->arena, out->client, &call->diag, "%.*s %.*s",
