@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * append_rows.c - see append_rows.h.
+ * append_rows.c - appends rows to a table with one data file and one commit.
  *
  * A1  Files are durable before the commit names them, and are removed only when it is certain that
  *     no commit does.
@@ -189,7 +189,7 @@ static status make_snapshot(const struct run *run, const struct data_file *file,
                                   run->append->property_count, run->diag, out);
 }
 
-/* A2 */
+/* Also sets properties, which keeps the server from rebasing this append onto another (A2). */
 static status make_body(const struct run *run, struct str snapshot, struct str *out)
 {
     struct json_writer json;
@@ -212,7 +212,7 @@ static status make_body(const struct run *run, struct str snapshot, struct str *
     return buf_finish(&text, "a commit", run->diag);
 }
 
-/* A1 */
+/* Makes all files durable before the commit names them (A1). */
 static status store_files(const struct run *run, const struct snapshot_made *made)
 {
     struct object_store *store = run->table->store;
@@ -238,7 +238,8 @@ static status commit(const struct run *run, struct remote *remote, const struct 
     TRY(remote_call(remote, "POST", path, body, run->arena, run->diag, &reply));
     if (reply.http == 200)
         return OK;
-    if (reply.http / 100 == 4 && !reply.is_repeated) { /* A1 */
+    /* Remove the files only when a refused first attempt proves that no commit names them (A1). */
+    if (reply.http / 100 == 4 && !reply.is_repeated) {
         remote_forget_file(run->table, run->data.location, run->arena);
         for (size_t i = 0; i < made->file_count; i++)
             remote_forget_file(run->table, made->files[i].location, run->arena);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * gpu_advice.c - see gpu_advice.h.
+ * gpu_advice.c - samples a table's files to judge how well they suit readers on GPUs.
  *
  * The sample is the files with the lowest hashes of their paths. So it is even, and the same in
  * each run.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * suspicion.c - see suspicion.h.
+ * suspicion.c - asks for a verify-table task when a failure suggests that a table is damaged.
  */
 #include "worker/suspicion.h"
 

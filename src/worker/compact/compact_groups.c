@@ -191,7 +191,7 @@ static status run_batch(struct compact_job *job, const struct compact_group *gro
     return result;
 }
 
-/* G3 */
+/* Puts many groups into one commit, since each commit costs requests and a snapshot (G3). */
 static size_t size_batch(const struct compact_plan *plan, size_t first)
 {
     size_t least = (plan->group_count + COMMITS - 1) / COMMITS, count = 0;

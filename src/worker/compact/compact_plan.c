@@ -89,7 +89,7 @@ static struct run run_of(const struct compact_rules *rules, struct compact_file 
     return run;
 }
 
-/* P2 */
+/* A rewrite must give fewer files or files of a good size, or planning would never end (P2). */
 static bool makes_progress(const struct compact_rules *rules, const struct run *run)
 {
     uint64_t outputs = compact_outputs(rules, run->bytes);
@@ -141,8 +141,9 @@ static void add_group(struct planner *planner, enum compact_way way, const struc
 {
     struct compact_plan *plan = planner->plan;
     ASSERT(run->count > 0 && outputs > 0);
+    /* Only a group that is being repartitioned may mix partitions (P1). */
     ASSERT(way == COMPACT_PART ||
-           str_eq(run->files->partition, run->files[run->count - 1].partition)); /* P1 */
+           str_eq(run->files->partition, run->files[run->count - 1].partition));
     ASSERT(way != COMPACT_SPLICE || (run->count > 1 && !run->must_decode));
     planner->bytes += run->bytes;
     plan->groups[plan->group_count++] = (struct compact_group){.way = way,
@@ -210,7 +211,7 @@ static bool belongs_to(const struct compact_rules *rules, const struct compact_f
            (is_leaving(rules, first) && is_leaving(rules, file) && !is_keyed && !file->is_keyed);
 }
 
-/* P1, P3 */
+/* Groups neighbouring files by partition, so that data written together stays together (P1, P3). */
 static void add_partitions(struct planner *planner, struct compact_file *files, size_t count)
 {
     const struct compact_rules *rules = planner->rules;

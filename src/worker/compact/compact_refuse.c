@@ -67,7 +67,7 @@ static int by_hash(const void *left, const void *right)
     return order != 0 ? order : (a->source > b->source) - (a->source < b->source);
 }
 
-/* R3 */
+/* Leaves a file that is listed twice, since rewriting one entry would replace both (R3). */
 static status refuse_duplicates(struct compact_job *job, struct diag *diag)
 {
     struct compact_snapshot *snapshot = &job->snapshot;
@@ -170,7 +170,7 @@ struct trial {
     struct arena *arena;
 };
 
-/* R1 */
+/* Rewrites one file alone as a test, to find out whether it made its group fail (R1). */
 static status try_file(struct trial *trial, size_t index, struct diag *diag)
 {
     const struct compact_group *group = trial->group;
@@ -200,7 +200,7 @@ static status try_file(struct trial *trial, size_t index, struct diag *diag)
     return TEXT_COPY(trial->arena, trial->why[index], str_from(text), diag);
 }
 
-/* R2 */
+/* Tests a sample first, and skips the other files if the whole sample fails (R2). */
 static status try_files(struct trial *trial, struct diag *diag)
 {
     size_t count = trial->group->file_count;
@@ -243,8 +243,9 @@ status compact_check_reached(const struct compact_job *job, struct diag *diag)
 {
     if (!job->has_unreachable_group || job->report.commits > 0 || job->refused_count == 0)
         return OK;
+    /* A mount may be missing only for a while, so fail in a way that is retried (R5). */
     return FAIL(
-        diag, UNAVAILABLE, /* R5 */
+        diag, UNAVAILABLE,
         "could not reach the table's data files; check that this worker can read them: %.*s",
         STR_ARG(job->refused[job->refused_count - 1].why));
 }
@@ -270,7 +271,8 @@ status compact_judge(struct compact_job *job, const struct compact_group *group,
         *diag = other;
         return result;
     }
-    if (is_place && trial.failed == 0) /* R4 */
+    /* Each file can be rewritten alone, so the store must be refusing the outputs (R4). */
+    if (is_place && trial.failed == 0)
         return failure;
     pthread_mutex_lock(&job->lock);
     job->has_unreachable_group |= is_place && trial.tried > 1 && trial.failed == trial.tried;

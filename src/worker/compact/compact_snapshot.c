@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * compact_snapshot.c - see compact_snapshot.h.
+ * compact_snapshot.c - reads the live data files and their deletes for a compaction.
  *
  * A stream of upserts gives each data file nearly all later delete files of its partition. Lists of
  * those would take memory by files times deletes. So a file with many deletes has no list, and the

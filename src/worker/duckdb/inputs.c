@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * inputs.c - see inputs.h.
+ * inputs.c - prepares the columns, input files and deleted rows for a call to DuckDB.
  */
 #include "worker/duckdb/inputs.h"
 

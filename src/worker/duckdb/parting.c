@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * parting.c - see parting.h.
+ * parting.c - splits rows by partition in DuckDB, so that inputs are decoded only once.
  */
 #include "worker/duckdb/parting.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * show_rows.c - see show_rows.h.
+ * show_rows.c - returns the rows of Parquet files as JSON for display.
  */
 #include "worker/duckdb/show_rows.h"
 

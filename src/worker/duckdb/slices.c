@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * slices.c - see slices.h.
+ * slices.c - divides the input files into slices that threads rewrite independently.
  *
  * The library plans each statement for the database's number of threads. While slices are written,
  * this number is one. Then the calling thread runs the whole statement, and rows go directly from

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * values.c - see values.h.
+ * values.c - converts DuckDB values to Iceberg's single-value serialization.
  */
 #include "worker/duckdb/values.h"
 

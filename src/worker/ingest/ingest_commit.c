@@ -99,7 +99,7 @@ static status store_rows(struct ingest *ingest, struct ingest_sink *sink, struct
     return count == 0 ? OK : store->ops->sync(store, locations, count, diag);
 }
 
-/* C2 */
+/* Deletes the new data files, which is safe only if no commit can name them (C2). */
 static void forget_rows(struct ingest *ingest)
 {
     for (size_t s = 0; s < ingest->sink_count; s++) {
@@ -111,7 +111,7 @@ static void forget_rows(struct ingest *ingest)
 
 /* --- the schema --- */
 
-/* C3 */
+/* Starts over after a conflicting schema change, since new column ids could clash (C3). */
 static status settle_schema(struct attempt *a, struct change *change)
 {
     const struct json_limits limits = json_limits_document();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * ingest_connect.c - see ingest_connect.h.
+ * ingest_connect.c - connects an ingest pipeline to the source that its definition names.
  *
  * Whoever may make a pipeline chooses its brokers. With the worker's own identity, that user could
  * read what the worker may read, or have a token sent to a server of theirs. So the worker's

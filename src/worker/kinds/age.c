@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * age.c - see age.h.
+ * age.c - finds the age of a data file's rows from its partition or its column bounds.
  *
  * E1  An end is never too early: rounded values are rounded up, and a file or partition that may
  *     hold nulls has no end.

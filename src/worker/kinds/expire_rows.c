@@ -142,9 +142,11 @@ static status judge(void *context, const struct data_entry *entry, struct diag *
     bool has_times = false;
     if (entry->status_of == MANIFEST_DELETED)
         return OK;
-    TRY(age_check(&expiry->age, &entry->file, diag, &has_times)); /* Y3 */
+    /* A value that cannot be a time fails the task before any row is removed (Y3). */
+    TRY(age_check(&expiry->age, &entry->file, diag, &has_times));
+    /* Keep a file if the age of its rows is unknown (Y2). */
     if (!has_times || !age_end(&expiry->age, &entry->file, !expiry->by_file, &end_ms))
-        expiry->unknown_files++; /* Y2 */
+        expiry->unknown_files++;
     else if (end_ms <= expiry->older_than_ms)
         return take(expiry, entry, diag);
     expiry->kept_files++;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * file_check.c - see file_check.h.
+ * file_check.c - finds the files of a snapshot that are missing, truncated or unreadable.
  *
  * K1  A file is lost only if the store says that it is missing or has another size, or if its bytes
  *     cannot be parsed. A repair drops lost files, so a doubt must never count as a loss.
@@ -54,7 +54,7 @@ bool file_check_is_new(struct file_check *self, struct str path)
     return true;
 }
 
-/* K1 */
+/* Only a missing or corrupt file counts as lost, since a repair drops lost files (K1). */
 status file_check_judge(struct file_check *self, struct str path, status result,
                         const struct diag *why, struct diag *diag)
 {
@@ -169,8 +169,9 @@ status file_check_manifest(struct file_check *self, const struct manifest_file *
         manifest_close(manifest);
     TRY(result);
     TRY(file_check_flush(self, diag));
+    /* A manifest cut off between blocks still parses, so compare it with its list entry (K2). */
     if (is_ok(read) && (int64_t)bytes.size < line->length_bytes && line->existing_files >= 0 &&
-        live - line->existing_files < line->added_files) /* K2 */
+        live - line->existing_files < line->added_files)
         read = FAIL(&why, CORRUPT, "has %zu bytes instead of %" PRId64, bytes.size,
                     line->length_bytes);
     return file_check_judge(self, line->path, read, &why, diag);
@@ -227,7 +228,8 @@ status file_check_list(struct file_check *self, const struct table_snapshot *sna
         read = as_parsed(parse_list(bytes, arena, &why, out_lines));
     TRY(buf_finish(out_lines, "the lines of a manifest list", diag));
     (void)str_to_u64(json_text(snapshot->summary, "added-data-files"), &files);
-    if (is_ok(read) && out_lines->size == 0 && files > 0) /* K2 */
+    /* A list cut off after its header still parses, so compare it with the summary (K2). */
+    if (is_ok(read) && out_lines->size == 0 && files > 0)
         read = FAIL(&why, CORRUPT, "it lists no manifest, although its snapshot has added files");
     *out_is_read = is_ok(read);
     if (!*out_is_read)

@@ -343,7 +343,8 @@ static status visit_manifest(void *context, const struct manifest_file *line)
         return OK;
     }
     TRY(read);
-    if (search->visit == report_data_file) /* F1 */
+    /* Parse the whole manifest first, since a reported file may be deleted at once (F1). */
+    if (search->visit == report_data_file)
         TRY(referenced_files_in_manifest(arena, bytes, false, visit_nothing, NULL, search->diag));
     return referenced_files_in_manifest(arena, bytes, false, search->visit, search, search->diag);
 }
@@ -356,7 +357,8 @@ static status walk_leaving(struct search *search, referenced_files_visit *visit)
         const struct catalog_file *file = &search->leaving.items[i];
         const struct manifest_file unlisted = referenced_files_unlisted(file->location);
         struct str bytes;
-        TRY(read_file(search, &search->list, file->location, &bytes)); /* F3 */
+        /* A missing source is a failure, since this worker may see the wrong storage (F3). */
+        TRY(read_file(search, &search->list, file->location, &bytes));
         if (file->kind == CATALOG_FILE_MANIFEST) {
             TRY(visit_manifest(search, &unlisted));
             continue;

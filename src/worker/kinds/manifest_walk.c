@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manifest_walk.c - see manifest_walk.h.
+ * manifest_walk.c - orders a snapshot's manifests and saves checkpoints, so a task can resume.
  */
 #include "worker/kinds/manifest_walk.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * repair_report.c - see repair_report.h.
+ * repair_report.c - builds a repair's report of the lost files and the rows that they held.
  */
 #include "worker/kinds/repair_report.h"
 

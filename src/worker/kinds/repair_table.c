@@ -30,7 +30,8 @@ struct repair {
     struct remote_table table;
     struct repair_report report;
     struct id_set faults; /* by path, each with a struct file_fault */
-    uint64_t unchecked;   /* R4 */
+    /* This counts the files that could not be checked, which stay in the table (R4). */
+    uint64_t unchecked;
 
     struct manifest_file *lines; /* that can be read */
     size_t line_count;
@@ -63,7 +64,7 @@ static status refuse_unread(const struct file_fault *fault, struct diag *diag)
 
 /* --- what is lost --- */
 
-/* R3 */
+/* Falls back to the newest ancestor with a readable manifest list if the list is lost (R3). */
 static status find_list(struct repair *repair, struct diag *diag, const struct table_snapshot **out)
 {
     struct worker_task *task = repair->task;
@@ -162,7 +163,7 @@ static status find_losses(struct repair *repair, struct diag *diag)
 
 /* --- the commit --- */
 
-/* R1, R2 */
+/* The user must confirm a dry run's losses, and agree if deleted rows would come back (R1, R2). */
 static status check_confirmation(const struct repair *repair, struct diag *diag)
 {
     const struct json *input = repair->task->input;

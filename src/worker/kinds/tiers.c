@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tiers.c - see tiers.h.
+ * tiers.c - chooses the storage class of a table's files by their age.
  */
 #include "worker/kinds/tiers.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verify_delta.c - see verify_delta.h.
+ * verify_delta.c - checks that a table's Delta log is readable and matches its current snapshot.
  */
 #include "worker/kinds/verify_delta.h"
 

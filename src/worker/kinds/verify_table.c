@@ -188,7 +188,7 @@ static status check_others(struct verify *verify, const struct table *table,
     return OK;
 }
 
-/* V3 */
+/* Starts the task over if a damaged snapshot has expired, which may explain its losses (V3). */
 static status confirm_damage(struct verify *verify, struct diag *diag)
 {
     const struct table *history = NULL;

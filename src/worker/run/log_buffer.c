@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * log_buffer.c - see log_buffer.h.
+ * log_buffer.c - buffers a task's log lines until the catalog has received them.
  */
 #include "worker/run/log_buffer.h"
 

@@ -44,7 +44,7 @@ static struct str in_ascii(struct str json, struct arena *arena)
     return out.failed == STATUS_OK ? buf_view(&out) : (struct str){NULL, 0};
 }
 
-/* E3 */
+/* Asks whether the task is done, since a commit whose answer was lost may have ended it (E3). */
 static bool is_done(const struct worker_task *task, struct arena *arena)
 {
     struct str path = arena_printf(arena, "/tasks/%" PRIu64, task->fence.task);
@@ -73,11 +73,13 @@ status worker_task_commit_last(struct worker_task *task, const struct remote_tab
     TRY(buf_finish(&task->result, "the result of a task", diag));
     fence.ends = true;
     fence.result = str_is_utf8(result) ? in_ascii(result, arena) : (struct str){NULL, 0};
-    if (fence.result.data == NULL) /* E2 */
+    /* A result that does not fit into a header is sent separately after the commit (E2). */
+    if (fence.result.data == NULL)
         return remote_table_commit(task->remote, table, body, &task->fence, arena, diag, out);
     *out = (struct remote_reply){.http = 0};
     status committed = remote_table_commit(task->remote, table, body, &fence, arena, diag, out);
-    if (is_header_refused(out)) { /* E2 */
+    /* The server refused the header, so commit without it and send the result later (E2). */
+    if (is_header_refused(out)) {
         diag_reset(diag);
         return remote_table_commit(task->remote, table, body, &task->fence, arena, diag, out);
     }

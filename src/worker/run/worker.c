@@ -57,7 +57,8 @@ static status call(struct worker *worker, struct arena *arena, const char *rest,
 static void prolong(struct worker *worker, uint64_t asked_ns)
 {
     uint64_t safe_ms = worker->lease_ms - u64_min(worker->lease_ms / 10, MARGIN_MS);
-    atomic_store(&worker->lease_until_ns, asked_ns + safe_ms * ms_ns); /* W1 */
+    /* Count from before the request, so that a delay never makes the lease seem longer (W1). */
+    atomic_store(&worker->lease_until_ns, asked_ns + safe_ms * ms_ns);
 }
 
 static status register_worker(struct worker *worker, struct arena *arena, struct diag *diag)
