@@ -91,7 +91,8 @@ static bool is_awaited(const struct raft *raft, uint64_t index)
 void raft__log_applied(struct raft *raft, uint64_t index)
 {
     struct raft_log *log = &raft->log;
-    ASSERT(index >= raft->applied && index <= raft->commit); /* I1 */
+    /* The applied index never moves back and never passes the commit index (I1). */
+    ASSERT(index >= raft->applied && index <= raft->commit);
     for (uint64_t i = u64_max(raft->applied + 1, log->first); i <= index; i++)
         log->applied_bytes += raft__log_at(log, i)->payload.size;
     raft->applied = index;

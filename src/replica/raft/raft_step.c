@@ -208,7 +208,8 @@ static void check_leader(const struct raft *raft)
     ASSERT(raft->fetch_from == 0); /* its state is not being replaced (bug B11) */
     ASSERT(raft->read_sent <= raft->read_position);
     for (size_t i = 0; i < raft->peer_count; i++) {
-        ASSERT(raft->peers[i].match < raft->peers[i].next); /* I7 */
+        /* The next entry to send lies after the last one that the peer is known to have (I7). */
+        ASSERT(raft->peers[i].match < raft->peers[i].next);
         ASSERT(raft->peers[i].next <= raft->log.last + 1);
     }
 }

@@ -26,7 +26,8 @@ struct lmdb_snapshot {
     struct lmdb_store *owner;
     MDB_txn *txn;
     uint64_t txn_id;
-    MDB_cursor *finder;          /* N4 */
+    /* Lookups share this cursor, which finds nearby rows without a search from the root (N4). */
+    MDB_cursor *finder;
     struct lmdb_snapshot *older; /* also links the idle ones */
     struct lmdb_snapshot *newer;
 };

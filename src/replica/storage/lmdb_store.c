@@ -101,7 +101,8 @@ static status apply_once(struct lmdb_store *store, const struct kv_entry *entrie
             mdb_txn_abort(txn);
         return result;
     }
-    ASSERT(meta->applied_index == store->meta.applied_index + count); /* L1 */
+    /* The meta row must describe exactly the rows that this transaction commits (L1). */
+    ASSERT(meta->applied_index == store->meta.applied_index + count);
     *ret_rc = lmdb__meta_write(txn, store->main, meta);
     if (*ret_rc == 0)
         *ret_rc = mdb_txn_commit(txn);

@@ -98,7 +98,7 @@ status snapshot_chunk_decode(struct str bytes, struct diag *diag, struct snapsho
 
 /* --- the server --- */
 
-/* X3 */
+/* Files are numbered in name order, so a listing finds one without the manifest (X3). */
 static status file_name(struct env *env, struct arena *arena, const char *folder, uint32_t file,
                         struct diag *diag, struct str *out)
 {
@@ -371,7 +371,7 @@ bool snapshot_receive_next(const struct snapshot_receive *r, struct snapshot_req
     return true;
 }
 
-/* X1 */
+/* Writes a received chunk to disk only if its CRC matches the manifest (X1). */
 static status keep_chunk(struct snapshot_receive *r, struct diag *diag)
 {
     const struct snapshot_file *facts = &r->snapshot.files[r->file];
@@ -432,7 +432,7 @@ static status sync_files(struct snapshot_receive *r, struct diag *diag)
     return OK;
 }
 
-/* X2 */
+/* Syncs and verifies all files before the rename that makes the folder a snapshot (X2). */
 static status finish(struct snapshot_receive *r, struct diag *diag)
 {
     if (r->file < r->snapshot.file_count)

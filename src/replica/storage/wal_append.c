@@ -74,7 +74,7 @@ static void plan_frames(const struct wal *wal, const struct wal_record *records,
     plan->extents += plan->frames;
 }
 
-/* W3 */
+/* Reserves memory and segments first, so that an append cannot run out of them halfway (W3). */
 static status provide(struct wal *wal, const struct plan *plan, struct diag *diag)
 {
     if (plan->segments > WAL_SPARES_MAX)
@@ -107,7 +107,8 @@ static void advance(struct wal *wal, const struct wal_record *records, size_t co
                     const struct wal_frame *frame)
 {
     struct wal_segment *active = wal__active(wal);
-    ASSERT(frame->seq == wal->next_seq && frame->previous_crc == wal->chain); /* W1 */
+    /* Each frame continues the sequence and names the CRC of the frame before it (W1). */
+    ASSERT(frame->seq == wal->next_seq && frame->previous_crc == wal->chain);
     for (size_t i = 0; i < count; i++) {
         const char *why = wal__step(&wal->state, &records[i]);
         ASSERT(why == NULL);

@@ -533,7 +533,7 @@ static void describe(struct salvage *s, const struct wal_state *state, uint64_t 
         (void)snprintf(wal->damage + used, left, ", nothing that is needed is lost");
 }
 
-/* V5 */
+/* Copies the kept entries to new segments, then switches to them in one superblock write (V5). */
 static status rewrite(struct salvage *s, struct diag *diag)
 {
     struct wal *wal = s->wal;

@@ -394,7 +394,8 @@ static status recover(struct replica *replica, bool verify, struct diag *diag)
     return replica__renew_base(replica);
 }
 
-/* R4 */
+/* If a log that was opened without a full check proves unreadable, recovery starts again and
+ * verifies all of it (R4). */
 status replica__recover(struct replica *replica, struct diag *diag)
 {
     struct diag first = {.count = 0};
