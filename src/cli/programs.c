@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * programs.c - see programs.h.
+ * programs.c - finds and copies the programs for external engines that come with tarn.
  */
 #include "cli/programs.h"
 

@@ -81,7 +81,7 @@ static bool set_position(struct attempt *attempt, uint64_t sequence, struct str 
     return true;
 }
 
-/* E2 */
+/* Reads the position from the table, so that the export follows a rollback (E2). */
 static status find_position(struct attempt *attempt)
 {
     const struct json *found = NULL;
@@ -232,7 +232,7 @@ static int failed(struct attempt *attempt, status result)
         diag_message(&attempt->diag, result.code), fix);
 }
 
-/* E1 */
+/* Each attempt starts from the position in the table, so it is safe to repeat (E1). */
 static int try_batch(struct attempt *attempt, bool may_lose)
 {
     struct exporter *exporter = attempt->exporter;

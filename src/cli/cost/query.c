@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * query.c - see query.h.
+ * query.c - builds requests for cost reports, and formats their sizes and prices.
  */
 #include "cli/cost/query.h"
 

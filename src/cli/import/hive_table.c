@@ -130,7 +130,8 @@ static status drop_others(struct copy *copy, struct hive_value names)
         struct hive_question ask =
             about(self, self->target, "drop_partition_by_name", &copy->scratch);
         hive_put_value(&ask.out, 3, name);
-        hive_put_number(&ask.out, HIVE_BOOL, 4, false); /* H2 */
+        /* Set deleteData to false, since an import must never delete a file (H2). */
+        hive_put_number(&ask.out, HIVE_BOOL, 4, false);
         if (copy->writes)
             TRY(hive_ask(&ask, self->diag, &ignored));
     }
@@ -265,7 +266,8 @@ static status put_table(struct hive_import *self, struct hive_value table, bool 
                                   absent, self->arena);
 
     hive_put_value(&ask.out, is_there ? 3 : 1, table);
-    if (!is_there) { /* H3 */
+    /* Mark the table as imported, since the old Metastore may still use its files (H3). */
+    if (!is_there) {
         hive_put_head(&ask.out, HIVE_STRUCT, 2);
         struct hive_items settings = hive_map_begin(&ask.out, 1);
         hive_map_put(&ask.out, &settings, STR(HIVE_IMPORTED), STR("true"));
@@ -278,7 +280,8 @@ static status put_table(struct hive_import *self, struct hive_value table, bool 
 static status copy_table(struct hive_import *self, struct hive_value table, struct hive_value there)
 {
     bool is_there = there.type != HIVE_ABSENT;
-    bool is_new = !is_there || hive_parameter(there, UNFINISHED).data != NULL; /* H1 */
+    /* A table that an earlier run left unfinished counts as new, so it gets completed (H1). */
+    bool is_new = !is_there || hive_parameter(there, UNFINISHED).data != NULL;
     bool may_change = is_new || self->run->overwrite;
     bool has_keys = hive_count(hive_field(table, TABLE_KEYS, HIVE_LIST)) > 0;
     bool is_same = !is_new && is_same_table(table, there);

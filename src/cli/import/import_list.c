@@ -111,7 +111,7 @@ static bool is_location(struct str text)
            (colon > 0 && str_starts(str_from_pos(text, (size_t)colon), STR(":/")));
 }
 
-/* L1 */
+/* Chooses the first separator that leaves a location in the second column (L1). */
 static char separator_of(struct arena *arena, struct str line, struct line_fields *fields)
 {
     static const char separators[] = {'\t', ';', ',', '|', ' '};
@@ -159,7 +159,7 @@ static bool is_of_metadata(struct str title)
     return str_eq_nocase(str_cut(title, 8), STR("metadata"));
 }
 
-/* L2 */
+/* Takes the line as a header if it has titles for the name and the metadata file (L2). */
 static bool read_header(struct list *list, struct str line, char separator)
 {
     struct line_fields fields;
@@ -246,7 +246,7 @@ static status add_object(const struct list *list, const struct line_fields *fiel
     return import_add(list->plan, kind, &name, location, STR(""), diag);
 }
 
-/* L3 */
+/* Records how the columns were interpreted, so that the user can spot a wrong guess (L3). */
 static void say_what_was_read(struct list *list, char separator)
 {
     const char *between = separator == '\t'  ? "tabs"

@@ -173,7 +173,7 @@ static status parse_version(struct search *search, struct version *version, stru
     return read_log(search, metadata, version, diag);
 }
 
-/* N1 */
+/* Marks the files in the metadata log of `by`, which are older and need not be read (N1). */
 static void mark_named(struct search *search, const struct version *by)
 {
     for (size_t i = 0; i < by->log_count; i++) {

@@ -268,7 +268,8 @@ static struct import_item *take_item(struct shared *shared)
     struct import_plan *plan = shared->run->plan;
     struct import_item *item = NULL;
     pthread_mutex_lock(&shared->lock);
-    bool gone = shared->unreachable >= GIVE_UP_AFTER + shared->run->parallel; /* R3 */
+    /* Give up when the catalog has stopped answering, since each attempt takes seconds (R3). */
+    bool gone = shared->unreachable >= GIVE_UP_AFTER + shared->run->parallel;
     while (item == NULL && !gone && shared->next < plan->count) {
         item = &plan->items[shared->next++];
         if (item->outcome == IMPORT_PENDING)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_gpu.c - see verb_gpu.h.
+ * verb_gpu.c - prints the GPU topology of workers, and advice on tables that GPUs read.
  */
 #include "cli/verbs/verb_gpu.h"
 
