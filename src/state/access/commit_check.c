@@ -2,7 +2,7 @@
 /*
  * commit_check.c - which privileges the updates of a commit need (docs/access.md has the table).
  *
- * U1  An update that is unknown or malformed needs the most. The catalog refuses it later.
+ * U1  An update that is unknown or malformed needs `alter`. The catalog refuses it later.
  * U2  An append is recognized by the commit alone: it asserts the head of its branch, and its
  *     snapshots lead from there. So an append that has lost a race gets 409, and not 403.
  * U3  Manifests cannot be read here. A snapshot whose summary says that it is an append goes into

@@ -9,7 +9,8 @@
  * I1  The two rows of a record are written and deleted together. An expired record still counts
  *     until a later request with a key removes it. So no key has two records.
  * I2  The record binds a key to user, method, path and body. The same key with another request is
- *     refused: otherwise one of the two requests would be lost without an error.
+ *     refused: otherwise one of the two requests would be lost without an error. Users are compared
+ *     only if both requests have one.
  * I3  Answers and deterministic failures (4xx) are recorded. 5xx, 408, 429 and failures of
  *     authorization (401, 403) are not, since they may end differently next time.
  * I4  Each new record removes up to REMOVED_MAX expired ones. So the number of records is bounded

@@ -164,7 +164,7 @@ static void look_at_clearing(struct http_exchange *exchange)
     reading_start(call->api->node, exchange, &call->read, &call->diag, wait_for_clearing);
 }
 
-/* M3 */
+/* A change that has found nothing to do may wait here for another try (M3). */
 static void change_answer(struct http_exchange *exchange)
 {
     struct manage_call *call = exchange->user;
@@ -245,7 +245,8 @@ static status parse_body(struct manage_call *call)
     if (is_ok(json_parse(exchange->arena, exchange->body, &limits, NULL, &call->body)) &&
         json_is(call->body, JSON_OBJECT))
         return OK;
-    return FAIL(&call->diag, INVALID, "the request needs a JSON object as its body"); /* M1 */
+    /* The parser's own message could quote a secret (M1). */
+    return FAIL(&call->diag, INVALID, "the request needs a JSON object as its body");
 }
 
 bool manage_handle(struct api *api, struct http_exchange *exchange)

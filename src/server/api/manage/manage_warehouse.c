@@ -207,7 +207,7 @@ static status read_common(struct manage_call *call)
     return read_delete_profile(call);
 }
 
-/* W1 */
+/* A client must not reach the servers' other files through a warehouse (W1). */
 static status check_location(struct manage_call *call)
 {
     enum storage_kind kind;

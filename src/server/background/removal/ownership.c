@@ -4,8 +4,8 @@
  *
  * N1  A renewal is in the log before its marker is written. So the marker of the owner has the
  *     token of its newest renewal or, after a crash between the two, of the renewal before.
- * N2  A leader renews when it begins to lead, and then every half minute. So an older copy of the
- *     state soon matches neither token.
+ * N2  A leader renews when it begins to lead, and then every half minute, or less often above 120
+ *     warehouses. So an older copy of the state soon matches neither token.
  * N3  A fresh copy matches, though. A node that was started from a restored or copied folder
  *     (io/env/origin.h) therefore gives all warehouses a doubt before it looks at any marker. It
  *     need not do so once it has seen the cluster write an owner's row: then it was the only member

@@ -8,7 +8,7 @@
  * L1  A lock is given when no older one of its table is in conflict with it. A partition's lock
  *     counts as one of its table.
  * L2  A lease ends by the log's time, so all leaders agree. Its rows go with the next change to
- *     its table's locks, and each new lock looks at the oldest one.
+ *     its table's locks, and each new lock looks at the oldest few.
  * L3  Other commits to an Iceberg table wait while its lock is new. The holder has read the table,
  *     and most of Hive's clients give up after one conflict.
  */

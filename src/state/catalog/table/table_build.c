@@ -3,7 +3,7 @@
  * table_build.c - turns an edit into one new version of the table.
  *
  * B1  last-updated-ms never falls: it is the newest of the entry's stamp, the version before and
- *     the snapshot log (table_time.c).
+ *     the snapshot log. The exception is a time far in the future (table_time.c).
  * B2  Snapshot log: a snapshot that was current only between two updates of this edit gets no
  *     entry. When a snapshot is removed, its entry and all older entries are removed.
  * B3  The default spec and order are checked against the current schema only if one of the three
