@@ -27,7 +27,7 @@ static struct str time_text(struct cli *cli, const struct json *value)
     return arena_printf(cli->arena, "%.19sZ", text);
 }
 
-/* Like reply_text, but a text that is absent is null in JSON. */
+/* Like json_text, but a text that is absent is null in JSON. */
 static struct str text_of(const struct json *object, const char *key)
 {
     struct str text = {NULL, 0};
