@@ -81,7 +81,7 @@ def test_duckdb_cannot_delete_in_the_wrong_spec():
             with refused(advice):
                 lake.sql(delete)
             said = lake.tarn("table", *command.split())
-        assert "1 manifests with 0 files" in said, said
+        assert "dropped 1 manifests that list no live file" in said, said
         lake.sql(delete)
         assert agree(lake, spark, name) == ids(lake.as_iceberg(name)) == [0, 2]
 
