@@ -7,8 +7,8 @@
  * its own, so a store that hangs does not stop the loops that do not use it. A round that fails is
  * simply followed by the next round.
  *
- * A node can lose the lead during a round. A long round therefore asks loop_may_go_on. That check
- * only saves work: a round is safe because the log refuses the commands of a former leader.
+ * A node can lose the lead during a round. A long round therefore asks loop_may_go_on. The answer
+ * can be stale, so safety rests on the log, and for deletions on removal/gate.h.
  */
 #include "io/env/background.h"
 #include "replica/node/node.h"
@@ -22,7 +22,7 @@ struct loop_kind {
     status (*lead)(void *owner, struct arena *arena, struct diag *diag);
     /* A round on any other node, which mostly forgets what the node knew as leader. May be NULL. */
     void (*follow)(void *owner, struct arena *arena);
-    /* The log event of a failed round. NULL: the loop's failures are reported elsewhere. */
+    /* The log event of a failed round. NULL: the runner logs nothing. */
     const char *failure_event;
 };
 
