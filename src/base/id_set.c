@@ -20,6 +20,12 @@ void *id_set_at(const struct id_set *set, size_t index)
     return set->items + index * stride_of(set) + sizeof(struct hash128);
 }
 
+struct hash128 id_set_id_at(const struct id_set *set, size_t index)
+{
+    ASSERT(index < set->count);
+    return *id_at(set, index);
+}
+
 static uint32_t *slot_of(const struct id_set *set, struct hash128 id)
 {
     size_t mask = 2 * set->capacity - 1;

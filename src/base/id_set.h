@@ -24,3 +24,4 @@ status id_set_add(struct id_set *set, struct hash128 id, struct diag *diag, void
                   bool *out_is_new);
 /* In the order in which they were added. */
 void *id_set_at(const struct id_set *set, size_t index);
+struct hash128 id_set_id_at(const struct id_set *set, size_t index);

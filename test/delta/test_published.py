@@ -123,12 +123,6 @@ def test_files_that_delta_would_misread_are_refused():
     odd = rows(1).rename_columns(["id", "a b"])
     with refused("a_x20b"):
         lake.create("odd", schema=odd.schema).append(odd)
-    table = lake.create("twice")
-    file = f"{table.location()}/{lake.add_action('twice', rows(1))['add']['path']}"
-    table.add_files([file])
-    with refused("twice, and Delta would read it once"):
-        table.add_files([file], check_duplicate_files=False)
-    assert ids(lake.agree("twice")) == [1]
 
 
 def test_turning_it_on_says_what_is_in_the_way():

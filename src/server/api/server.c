@@ -369,9 +369,10 @@ static status open_scheduler(struct server *server, struct diag *diag)
     const struct scheduler_folders *shared = NULL;
     if (server_peer_listen(config) != NULL)
         TRY(server__shared_folders(server, diag, &shared));
-    return scheduler_open(server->env, server->node, server->stores, server->gate, &server->inboxes,
-                          server->loads, &server->catalog, &server->api.checking.audit, shared,
-                          server->log, server->metrics, diag, &server->scheduler);
+    return scheduler_open(server->env, server->node, server->stores, server->bodies, server->gate,
+                          &server->inboxes, server->loads, &server->catalog,
+                          &server->api.checking.audit, shared, server->log, server->metrics, diag,
+                          &server->scheduler);
 }
 
 /* A full disk must not keep the node from starting: `tarn auth init` can write the token too. */

@@ -1,7 +1,7 @@
 delta_lib = static_library('delta',
   'actions.c', 'checkpoint.c', 'column_ids.c', 'columns.c', 'footers.c', 'log.c',
   'paths.c', 'properties.c', 'settings.c', 'state.c', 'store.c', 'tidy.c', 'values.c', 'vector.c',
-  'entries.c', 'tally.c', 'whole.c',
+  'entries.c', 'locate.c', 'tally.c', 'whole.c',
   'from_iceberg/changes.c', 'from_iceberg/definition.c', 'from_iceberg/files.c',
   'from_iceberg/prepare.c', 'from_iceberg/schema.c', 'from_iceberg/text.c',
   'to_iceberg/commit.c', 'to_iceberg/documents.c', 'to_iceberg/draft.c', 'to_iceberg/follow.c',

@@ -6,6 +6,7 @@
  * Locations are spelled as the table's metadata has them. All but `each` may be called by the
  * functions that `each` runs.
  */
+#include "base/hash.h"
 #include "table/iceberg/snapshot_write.h"
 #include "table/parquet/cells.h"
 
@@ -17,6 +18,7 @@ struct delta_entry {
 /* CANCELLED ends the listing, which then succeeds. */
 typedef status delta_take_entry(void *context, const struct delta_entry *entry, struct diag *diag);
 typedef status delta_each(void *context, size_t index, struct diag *diag);
+typedef bool delta_test(const void *context, struct str bytes);
 
 struct delta_piece {
     struct str bytes;
@@ -50,6 +52,12 @@ struct delta_store {
     /* Hears how far long work has come, and may end it. May be NULL. */
     status (*progress)(struct delta_store *self, int64_t version, uint64_t files,
                        struct diag *diag);
+    /* A cache that outlives this work, and may forget anything. Both functions may be NULL.
+     * `cache_test` returns whether the cache has the key, and only then stores the test's
+     * result. */
+    void (*cache_put)(struct delta_store *self, struct hash128 key, struct str bytes);
+    bool (*cache_test)(struct delta_store *self, struct hash128 key, delta_test *test,
+                       const void *context, bool *out_result);
     struct allocator *allocator;
     struct prng prng;
     int64_t now_ms;

@@ -246,11 +246,10 @@ static status make_snapshot(struct commit *commit, const struct json *json)
 static status take_next(struct follower *self)
 {
     struct delta_draft *draft = &self->draft;
-    struct commit commit = {{note_written, note_replaced, draft->diag},
-                            {.paths = {draft->store->allocator, sizeof(struct group_change)},
-                             .doubted_from = INT64_MAX,
-                             .find = find_change},
-                            self->next->begin};
+    struct commit commit = {
+        {note_written, note_replaced, draft->diag},
+        {.paths = {draft->store->allocator, sizeof(struct group_change)}, .find = find_change},
+        self->next->begin};
     const struct json *json;
     struct str schema;
     bool is_new = false;

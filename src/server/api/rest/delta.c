@@ -52,6 +52,7 @@ static status run(struct work work, struct str location, status (*act)(struct wo
     struct kv_snapshot *snapshot = NULL;
 
     work.files.warehouse = &work.warehouse;
+    work.files.cache = call->api->bodies;
     work.files.allows = work.step != NULL ? allows : NULL;
     TRY(node_read(call->api->node, &call->diag, &snapshot));
     status result =

@@ -21,11 +21,41 @@ static status find(struct delta_files *all, struct str location, struct arena *a
                 STR_ARG(str_cut(location, 300)));
 }
 
+/* Two warehouses may have different files under the same location, on different servers. */
+static struct hash128 key_in_warehouse(const struct delta_table_files *files, struct hash128 key)
+{
+    return hash128((struct str){(const char *)&key, sizeof(key)}, files->warehouse->id);
+}
+
+static void cache_put(struct delta_store *self, struct hash128 key, struct str bytes)
+{
+    const struct delta_table_files *files = CONTAINER_OF(self, struct delta_table_files, all.base);
+
+    body_cache_put(files->cache, key_in_warehouse(files, key), bytes);
+}
+
+static bool cache_test(struct delta_store *self, struct hash128 key, delta_test *test,
+                       const void *context, bool *out_result)
+{
+    const struct delta_table_files *files = CONTAINER_OF(self, struct delta_table_files, all.base);
+    const struct cached_body *body = body_cache_get(files->cache, key_in_warehouse(files, key));
+
+    if (body == NULL)
+        return false;
+    *out_result = test(context, (struct str){body->data, body->size});
+    body_cache_release(files->cache, body);
+    return true;
+}
+
 status delta_table_files_open(struct delta_table_files *self, struct env *env, struct str location,
                               struct diag *diag)
 {
     self->all.find = find;
     delta_files_open(&self->all, env, location);
+    if (self->cache != NULL) {
+        self->all.base.cache_put = cache_put;
+        self->all.base.cache_test = cache_test;
+    }
     return catalog_location_check(&self->all.arena, self->warehouse, self->all.base.location,
                                   "The table's location", diag, &self->folder);
 }

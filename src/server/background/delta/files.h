@@ -4,11 +4,13 @@
  * files.h - a table's files as a node may use them, and the publishing of a Delta commit.
  */
 #include "io/catalog/delta_files.h"
+#include "server/background/publish/body_cache.h"
 #include "state/catalog/catalog.h"
 
 struct delta_table_files {
     struct delta_files all;
     const struct catalog_warehouse *warehouse;
+    struct body_cache *cache; /* may be NULL */
     /* Asked before a file outside the table's folder is used. NULL: none is. */
     status (*allows)(struct delta_table_files *self, struct str file, struct arena *arena,
                      struct diag *diag);

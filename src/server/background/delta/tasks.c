@@ -69,6 +69,7 @@ static status with_files(struct delta_task *task, status (*act)(struct delta_tas
     struct catalog_work *work = task->work;
 
     task->files.warehouse = &work->place.warehouse;
+    task->files.cache = work->cache;
     TRY(stores_get(work->stores, task->files.warehouse, diag, &task->files.all.store));
     status result = delta_table_files_open(&task->files, work->env, task->log.location, diag);
     task->files.all.base.progress = go_on;

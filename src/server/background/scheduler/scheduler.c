@@ -155,11 +155,12 @@ static const struct loop_kind loop_kind = {.name = "scheduler",
                                            .arena_bytes = SCHEDULER_ARENA_BYTES,
                                            .failure_event = "scheduler.round.failed"};
 
-status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
-                      struct inboxes *inboxes, struct loads *loads,
-                      const struct catalog_options *options, const struct audit_options *audit,
-                      const struct scheduler_folders *shared, struct log *log,
-                      struct metrics *metrics, struct diag *diag, struct scheduler **out)
+status scheduler_open(struct env *env, struct node *node, struct stores *stores,
+                      struct body_cache *cache, struct gate *gate, struct inboxes *inboxes,
+                      struct loads *loads, const struct catalog_options *options,
+                      const struct audit_options *audit, const struct scheduler_folders *shared,
+                      struct log *log, struct metrics *metrics, struct diag *diag,
+                      struct scheduler **out)
 {
     struct scheduler *scheduler = mem_zalloc(sizeof(*scheduler));
     if (scheduler == NULL)
@@ -167,6 +168,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->env = env;
     scheduler->node = node;
     scheduler->stores = stores;
+    scheduler->cache = cache;
     scheduler->gate = gate;
     scheduler->inboxes = inboxes;
     scheduler->loads = loads;

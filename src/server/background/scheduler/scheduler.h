@@ -5,6 +5,7 @@
  * tasks of the queue "catalog", whose whole work is a change of the catalog.
  */
 #include "replica/node/node.h"
+#include "server/background/publish/body_cache.h"
 #include "server/background/stores.h"
 #include "state/access/audit.h"
 #include "state/catalog/catalog.h"
@@ -20,9 +21,10 @@ struct scheduler_folders {
 };
 /* Starts the threads. The arguments must stay valid until scheduler_close. `shared` is NULL on a
  * node that is in no cluster. */
-status scheduler_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
-                      struct inboxes *inboxes, struct loads *loads,
-                      const struct catalog_options *options, const struct audit_options *audit,
-                      const struct scheduler_folders *shared, struct log *log,
-                      struct metrics *metrics, struct diag *diag, struct scheduler **out);
+status scheduler_open(struct env *env, struct node *node, struct stores *stores,
+                      struct body_cache *cache, struct gate *gate, struct inboxes *inboxes,
+                      struct loads *loads, const struct catalog_options *options,
+                      const struct audit_options *audit, const struct scheduler_folders *shared,
+                      struct log *log, struct metrics *metrics, struct diag *diag,
+                      struct scheduler **out);
 void scheduler_close(struct scheduler *scheduler);

@@ -7,6 +7,7 @@
  */
 #include "table/delta/entries.h"
 #include "table/delta/from_iceberg/job.h"
+#include "table/delta/locate.h"
 #include "table/parquet/position_file.h"
 
 enum { KEPT_BYTES = 1 << 16 };
@@ -41,6 +42,23 @@ status delta__each_entry(struct delta_job *job, const struct manifest_file *line
 
 /* --- data files --- */
 
+static status refuse_second_copy(struct delta_job *job, struct str key)
+{
+    return FAIL(job->diag, ILLEGAL_ARGUMENT,
+                "the table has the file %.*s twice, and Delta would read it once. To have its rows "
+                "twice, add a copy under another name",
+                STR_ARG(str_cut(key, 300)));
+}
+
+static status check_untouched(struct delta_job *job, const struct data_entry *entry, struct str key,
+                              void *context)
+{
+    (void)entry;
+    (void)context;
+    return id_set_find(&job->touched, delta_key_id(key)) == NULL ? OK
+                                                                 : refuse_second_copy(job, key);
+}
+
 static status note_old(struct delta_job *job, const struct data_entry *entry, struct str key,
                        void *context)
 {
@@ -59,9 +77,8 @@ static status note_new(struct delta_job *job, const struct data_entry *entry, st
     (void)context;
     TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
     if (file->is_listed)
-        return FAIL(job->diag, ILLEGAL_ARGUMENT, DELTA_TWICE, STR_ARG(str_cut(key, 300)));
+        return refuse_second_copy(job, key);
     file->is_listed = true;
-    file->is_foreign = !str_starts(key, STR("data/"));
     /* Added anew, it has lost its older deletes. */
     file->has_new_deletes = file->was_listed && file->sequence_number != entry->sequence_number;
     file->sequence_number = entry->sequence_number;
@@ -262,20 +279,38 @@ static status read_side(struct delta_job *job, const struct json *snapshot, stru
     return ALLOCATE(job->arena, out->is_own, out->count + 1, job->diag);
 }
 
+/* A manifest that one list names twice is shared only once, so its files count as second copies. */
 static status mark_own(struct delta_job *job, struct side *side, const struct side *other)
 {
-    struct id_set paths = {.allocator = job->store->allocator};
+    struct id_set paths = {job->store->allocator, 8}; /* bool: `side` has named it */
     status result = OK;
     for (size_t i = 0; i < other->count && is_ok(result); i++)
         result = id_set_add(&paths, hash128(other->lines[i].path, 0), job->diag, NULL, NULL);
     for (size_t i = 0; i < side->count; i++) {
         const struct manifest_file *line = &side->lines[i];
-        side->is_own[i] = id_set_find(&paths, hash128(line->path, 0)) == NULL;
+        bool *is_named = id_set_find(&paths, hash128(line->path, 0));
+        side->is_own[i] = is_named == NULL || *is_named;
+        if (is_named != NULL)
+            *is_named = true;
         job->keeps_files |= !side->is_own[i] && line->content == MANIFEST_DATA &&
                             line->added_files + line->existing_files > 0;
     }
     id_set_deinit(&paths);
     return result;
+}
+
+/* A file that the changed manifests list must not be in a shared manifest too. */
+static status check_shared(struct delta_job *job, const struct side *after)
+{
+    bool *may_have;
+    TRY(ALLOCATE(job->arena, may_have, after->count + 1, job->diag));
+    for (size_t i = 0; i < after->count; i++)
+        may_have[i] = !after->is_own[i];
+    TRY(delta_locate(job->store, &job->touched, after->lines, after->count, job->diag, may_have));
+    for (size_t i = 0; i < after->count; i++)
+        if (may_have[i])
+            TRY(delta__each_entry(job, &after->lines[i], false, check_untouched, NULL));
+    return OK;
 }
 
 static status compare_deletes(struct targets *targets, const struct side *before,
@@ -325,6 +360,7 @@ status delta__find_changes(struct delta_job *job)
     job->line_count = after.count;
     TRY(each_own(job, &before, MANIFEST_DATA, note_old, NULL));
     TRY(each_own(job, &after, MANIFEST_DATA, note_new, NULL));
+    TRY(check_shared(job, &after));
     arena_init(&targets.arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
     status result = compare_deletes(&targets, &before, &after);
     arena_deinit(&targets.arena);

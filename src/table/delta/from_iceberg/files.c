@@ -63,7 +63,7 @@ static bool is_looked_up(const struct touched *file)
 {
     if (file->was_listed)
         return !file->is_listed || file->has_new_deletes;
-    return file->is_listed ? file->is_foreign : file->has_new_deletes;
+    return !file->is_listed && file->has_new_deletes;
 }
 
 static bool wants(void *context, struct str key)
@@ -152,10 +152,9 @@ static status take_old(void *context, const struct delta_action *add, struct dia
 {
     struct lookup *lookup = context;
     struct touched *file = id_set_find(&lookup->job->touched, delta_key_id(add->key));
+    (void)diag;
     if (file->is_in_log)
         return OK;
-    if (file->is_listed && !file->was_listed)
-        return FAIL(diag, ILLEGAL_ARGUMENT, DELTA_TWICE, STR_ARG(str_cut(add->key, 300)));
     file->is_in_log = true;
     TRY(file->was_listed && !file->is_listed ? write_remove(lookup->job, add->body)
                                              : revise(lookup->job, file, add));

@@ -8,13 +8,10 @@
 #include "table/delta/from_iceberg/prepare.h"
 #include "table/delta/vector.h"
 
-#define DELTA_TWICE "the table has the file %.*s twice, and Delta would read it once"
-
 /* A data file that the commit changes. */
 struct touched {
     bool was_listed, is_listed; /* by manifests that only the old or the new snapshot has */
     bool has_new_deletes;
-    bool is_foreign;         /* no Iceberg writer has just made it, so the table may have it */
     bool is_in_log;          /* of a log that is taken up again: it needs no action */
     bool has_loose_deletes;  /* new ones that Iceberg's readers find only by their partition */
     int32_t loose_spec;      /* of these */

@@ -3,16 +3,13 @@
  * commit.c - one Delta commit as a snapshot, and all files of a version as one.
  *
  * A commit is read twice: first for the paths that it changes, then for the files that it adds.
- *
- * C1  Delta may add a file that the table has, and it is then there once. Looking for each added
- *     file would make an append cost as much as the table. A file that was written after the last
- *     commit is not looked for, and one of the last hour only in the newest manifests.
+ * Delta may add a file that the table already has. The snapshot then keeps its one entry.
  */
 #include "table/delta/to_iceberg/old_files.h"
 #include "table/delta/to_iceberg/rules.h"
 #include "table/delta/to_iceberg/spelling.h"
 
-enum { SMALL_COMMIT_BYTES = 4 << 20, HOUR_MS = 3600 * 1000, NEWEST_SNAPSHOTS = 16 };
+enum { SMALL_COMMIT_BYTES = 4 << 20 };
 
 struct commit {
     struct delta_draft *draft;
@@ -38,20 +35,6 @@ static status read_actions(struct commit *commit, unsigned kinds,
     return commit->text.data != NULL
                ? delta_read_lines(&reading, commit->text, commit->draft->diag)
                : delta_read_commit(&reading, commit->location, commit->draft->diag);
-}
-
-/* A file may be added twice, but searching is costly, so its age limits the search (C1). */
-static void doubt(struct commit *commit, const struct delta_action *add, bool changes_data)
-{
-    int64_t written_ms = json_i64_or(add->body, "modificationTime", 0);
-    int64_t last_ms = commit->before.timestamp_ms;
-    int64_t *from = &commit->changes.doubted_from;
-    if (!changes_data && commit->changes.removed_count == 0 && written_ms <= last_ms)
-        *from = 0;
-    else if (last_ms == 0 || written_ms < last_ms - HOUR_MS)
-        *from = 0;
-    else if (written_ms <= last_ms)
-        *from = i64_min(*from, commit->draft->table.last_sequence_number - NEWEST_SNAPSHOTS);
 }
 
 static status note_action(void *context, const struct delta_action *action, struct diag *diag)
@@ -81,10 +64,6 @@ static status note_action(void *context, const struct delta_action *action, stru
         change->rows_before = rows;
     *(is_add ? &change->is_added : &change->is_removed) = true;
     *(is_add ? &commit->added_count : &commit->changes.removed_count) += 1;
-    if (is_add && !is_revised && action->vector == NULL)
-        doubt(commit, action, changes_data);
-    else if (is_add && !changes_data)
-        commit->changes.doubted_from = 0;
     return OK;
 }
 
@@ -211,8 +190,7 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
     struct commit commit = {.draft = draft,
                             .before = draft->state,
                             .location = location,
-                            .changes = {.paths = {store->allocator, sizeof(struct delta_change)},
-                                        .doubted_from = INT64_MAX}};
+                            .changes = {.paths = {store->allocator, sizeof(struct delta_change)}}};
     struct arena arena;
     if (location.data == NULL)
         return NO_MEMORY(draft->diag);

@@ -180,6 +180,11 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
         return FAIL(draft->diag, UNPROCESSABLE,
                     "the commit moves the file %.*s to another partition",
                     STR_ARG(str_cut(add->key, 300)));
+    if (known != NULL && known->size_bytes != one->file.size_bytes)
+        return FAIL(draft->diag, UNPROCESSABLE,
+                    "the table already has the file %.*s, with another size. Give a changed file a "
+                    "new name",
+                    STR_ARG(str_cut(add->key, 300)));
     if (known != NULL)
         one->file = *known;
     if (add->vector != NULL)

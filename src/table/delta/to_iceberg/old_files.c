@@ -9,6 +9,8 @@
  */
 #include "table/delta/to_iceberg/old_files.h"
 
+#include "table/delta/locate.h"
+
 enum { SMALL_BYTES = 128 << 10, SMALL_COUNT_MAX = 100, KEPT_BYTES = 1 << 16 };
 
 struct carry {
@@ -72,6 +74,7 @@ static status remember(struct carry *carry, const struct data_file *file,
     *copy = (struct data_file){.spec_id = file->spec_id,
                                .path = arena_copy(arena, file->path),
                                .record_count = file->record_count,
+                               .size_bytes = file->size_bytes,
                                .partition =
                                    ARENA_ARRAY(arena, struct avro_datum, file->partition_count + 1),
                                .partition_count = file->partition_count};
@@ -157,13 +160,16 @@ static status find_all(struct carry *carry, const struct manifest_file *lines, s
                        bool *is_touched)
 {
     const struct delta_changes *changes = carry->changes;
+    for (size_t i = 0; i < count; i++)
+        is_touched[i] = is_live(&lines[i], MANIFEST_DATA);
+    if (changes->find == NULL)
+        TRY(delta_locate(carry->snapshot->draft->store, &changes->paths, lines, count, carry->diag,
+                         is_touched));
     for (size_t i = 0; i < count; i++) {
-        if (!is_live(&lines[i], MANIFEST_DATA) ||
-            (carry->removed_found == changes->removed_count &&
-             lines[i].sequence_number < changes->doubted_from))
-            continue;
         carry->is_touched = false;
-        TRY(each_entry(carry, &lines[i], false, find_data));
+        if (is_touched[i] &&
+            (changes->find == NULL || carry->removed_found != changes->removed_count))
+            TRY(each_entry(carry, &lines[i], false, find_data));
         is_touched[i] = carry->is_touched;
     }
     for (size_t i = 0; i < count && carry->found_count > 0; i++) {

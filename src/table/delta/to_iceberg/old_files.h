@@ -19,9 +19,8 @@ struct delta_change {
 struct delta_changes {
     struct id_set paths; /* by delta_key_id */
     size_t removed_count;
-    /* An added file may be in the table already, in a manifest from this sequence number on. */
-    int64_t doubted_from;
-    /* Finds a change by something else than the file's whole key. May be NULL. */
+    /* Finds a change by something else than the file's whole key. May be NULL. With it, the
+     * search ends when all removed files are found. */
     struct delta_change *(*find)(struct delta_changes *self, struct str key);
 };
 

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * locate.c - compares the hashes of some files with the cached hashes of each manifest.
+ */
+#include "table/delta/locate.h"
+
+#include "table/delta/entries.h"
+
+#include <stdlib.h>
+
+/* A manifest has some 8 MiB, which are in memory while it is read. */
+enum { MANIFESTS_AT_ONCE = 8, HASH_BYTES = sizeof(uint64_t) };
+
+struct search {
+    struct delta_store *store;
+    const struct manifest_file *lines;
+    bool *may_have;
+    struct str wanted;                /* sorted hashes */
+    size_t unread[MANIFESTS_AT_ONCE]; /* indexes of manifests that the cache lacks */
+    size_t unread_count;
+};
+
+static int compare_hashes(const void *left, const void *right)
+{
+    return memcmp(left, right, HASH_BYTES);
+}
+
+static void add_hash(struct buf *hashes, struct hash128 id)
+{
+    buf_str(hashes, (struct str){(const char *)&id.high, HASH_BYTES});
+}
+
+static status sort_hashes(struct buf *hashes, struct diag *diag)
+{
+    TRY(buf_finish(hashes, "the hashes of data files", diag));
+    if (hashes->size > 0)
+        qsort(hashes->data, hashes->size / HASH_BYTES, HASH_BYTES, compare_hashes);
+    return OK;
+}
+
+static bool has_wanted(const void *context, struct str listed)
+{
+    struct str wanted = ((const struct search *)context)->wanted;
+    struct str few = wanted.size < listed.size ? wanted : listed;
+    struct str many = wanted.size < listed.size ? listed : wanted;
+    for (size_t at = 0; at < few.size; at += HASH_BYTES)
+        if (bsearch(few.data + at, many.data, many.size / HASH_BYTES, HASH_BYTES, compare_hashes) !=
+            NULL)
+            return true;
+    return false;
+}
+
+/* Keys are relative to the table's location, so two tables cannot share the hashes. */
+static struct hash128 cache_key(const struct delta_store *store, const struct manifest_file *line)
+{
+    return hash128(line->path, hash128(store->location, (uint64_t)line->length_bytes).low);
+}
+
+static status take_file(void *hashes, const struct data_entry *entry, struct str key)
+{
+    (void)entry;
+    add_hash(hashes, delta_key_id(key));
+    return OK;
+}
+
+static status read_manifest(void *context, size_t index, struct diag *diag)
+{
+    struct search *search = context;
+    struct delta_store *store = search->store;
+    const struct manifest_file *line = &search->lines[search->unread[index]];
+    struct arena arena;
+    struct buf hashes;
+    status result = OK;
+    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    buf_init(&hashes, &arena, (size_t)ID_SET_MAX * HASH_BYTES);
+    TRY_OUT(result, delta_each_entry(store, line, false, take_file, &hashes, diag));
+    TRY_OUT(result, sort_hashes(&hashes, diag));
+    search->may_have[search->unread[index]] = has_wanted(search, buf_view(&hashes));
+    if (store->cache_put != NULL)
+        store->cache_put(store, cache_key(store, line), buf_view(&hashes));
+out:
+    arena_deinit(&arena);
+    return result;
+}
+
+static status search_all(struct search *search, size_t count, struct diag *diag)
+{
+    struct delta_store *store = search->store;
+    for (size_t i = 0; i < count; i++) {
+        const struct manifest_file *line = &search->lines[i];
+        bool *may_have = &search->may_have[i];
+        *may_have &= search->wanted.size > 0 && line->content == MANIFEST_DATA &&
+                     line->added_files + line->existing_files > 0;
+        if (*may_have &&
+            (store->cache_test == NULL ||
+             !store->cache_test(store, cache_key(store, line), has_wanted, search, may_have)))
+            search->unread[search->unread_count++] = i;
+        if (search->unread_count < MANIFESTS_AT_ONCE && i + 1 < count)
+            continue;
+        TRY(store->each(store, search->unread_count, read_manifest, search, diag));
+        search->unread_count = 0;
+    }
+    return OK;
+}
+
+status delta_locate(struct delta_store *store, const struct id_set *files,
+                    const struct manifest_file *lines, size_t count, struct diag *diag,
+                    bool *may_have)
+{
+    struct search search = {.store = store, .lines = lines};
+    struct arena arena;
+    struct buf wanted;
+    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    buf_init(&wanted, &arena, (size_t)ID_SET_MAX * HASH_BYTES);
+    for (size_t i = 0; i < files->count; i++)
+        add_hash(&wanted, id_set_id_at(files, i));
+    status result = sort_hashes(&wanted, diag);
+    search.wanted = buf_view(&wanted);
+    search.may_have = may_have;
+    if (is_ok(result))
+        result = search_all(&search, count, diag);
+    arena_deinit(&arena);
+    return result;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * locate.h - finds the data manifests that list certain files, mostly without reading them.
+ *
+ * Delta reads a file once however often it was added, and Iceberg reads every copy. So each commit
+ * must know whether the table already has its files. A manifest never changes, so the store's cache
+ * keeps the sorted hashes of its keys, at 8 bytes for each file. A manifest is read only if the
+ * cache lacks its hashes.
+ */
+#include "base/id_set.h"
+#include "table/delta/paths.h"
+
+/* `files` is a set by delta_key_id. On entry, `may_have` says for each manifest whether to search
+ * it. On return, it is false for each manifest that has none of the files. Hashes can collide, so
+ * the caller reads the remaining manifests. */
+status delta_locate(struct delta_store *store, const struct id_set *files,
+                    const struct manifest_file *lines, size_t count, struct diag *diag,
+                    bool *may_have);
