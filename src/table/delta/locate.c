@@ -5,11 +5,12 @@
 #include "table/delta/locate.h"
 
 #include "table/delta/entries.h"
+#include "table/parquet/position_file.h"
 
 #include <stdlib.h>
 
 /* A manifest has some 8 MiB, which are in memory while it is read. */
-enum { MANIFESTS_AT_ONCE = 8, HASH_BYTES = sizeof(uint64_t) };
+enum { MANIFESTS_AT_ONCE = 8, HASH_BYTES = sizeof(uint64_t), KEPT_BYTES = 1 << 16 };
 
 struct search {
     struct delta_store *store;
@@ -56,11 +57,47 @@ static struct hash128 cache_key(const struct delta_store *store, const struct ma
     return hash128(line->path, hash128(store->location, (uint64_t)line->length_bytes).low);
 }
 
-static status take_file(void *hashes, const struct data_entry *entry, struct str key)
+struct hashing {
+    struct delta_store *store;
+    struct diag *diag;
+    struct arena scratch; /* for one delete file */
+    struct buf hashes;
+    struct buf last_path;
+};
+
+static status take_deleted_row(void *context, struct str path, uint64_t row, struct diag *diag)
 {
-    (void)entry;
-    add_hash(hashes, delta_key_id(key));
-    return OK;
+    struct hashing *hashing = context;
+    (void)row;
+    if (str_eq(path, buf_view(&hashing->last_path)))
+        return OK;
+    struct str key = delta_key_of_location(hashing->store->location, path, &hashing->scratch);
+    if (key.data == NULL)
+        return NO_MEMORY(diag);
+    add_hash(&hashing->hashes, delta_key_id(key));
+    buf_clear(&hashing->last_path);
+    buf_str(&hashing->last_path, path);
+    return buf_finish(&hashing->last_path, "the path of a data file", diag);
+}
+
+static status take_file(void *context, const struct data_entry *entry, struct str key)
+{
+    struct hashing *hashing = context;
+    const struct data_file *file = &entry->file;
+    /* A delete file counts too, so that no manifest has an empty list, which the cache would
+     * drop. */
+    add_hash(&hashing->hashes, delta_key_id(key));
+    if (file->content != MANIFEST_FILE_POSITION_DELETES)
+        return OK;
+    arena_rewind(&hashing->scratch, KEPT_BYTES);
+    struct str only = data_path_named(file);
+    if (only.data != NULL)
+        return take_deleted_row(hashing, only, 0, hashing->diag);
+    struct delta_source source =
+        delta_source_of(hashing->store, file->path, (uint64_t)file->size_bytes);
+    return delta_blame(position_file_read(&source.base, take_deleted_row, hashing,
+                                          &hashing->scratch, hashing->diag),
+                       file->path, hashing->diag);
 }
 
 static status read_manifest(void *context, size_t index, struct diag *diag)
@@ -69,16 +106,20 @@ static status read_manifest(void *context, size_t index, struct diag *diag)
     struct delta_store *store = search->store;
     const struct manifest_file *line = &search->lines[search->unread[index]];
     struct arena arena;
-    struct buf hashes;
+    struct hashing hashing = {store, diag};
     status result = OK;
     arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
-    buf_init(&hashes, &arena, (size_t)ID_SET_MAX * HASH_BYTES);
-    TRY_OUT(result, delta_each_entry(store, line, false, take_file, &hashes, diag));
-    TRY_OUT(result, sort_hashes(&hashes, diag));
-    search->may_have[search->unread[index]] = has_wanted(search, buf_view(&hashes));
+    arena_init(&hashing.scratch, store->allocator, DELTA_ARENA_BYTES_MAX);
+    buf_init(&hashing.last_path, &arena, DELTA_ARENA_BYTES_MAX);
+    buf_init(&hashing.hashes, &arena, (size_t)ID_SET_MAX * HASH_BYTES);
+    TRY_OUT(result, delta_each_entry(store, line, line->content == MANIFEST_DELETES, take_file,
+                                     &hashing, diag));
+    TRY_OUT(result, sort_hashes(&hashing.hashes, diag));
+    search->may_have[search->unread[index]] = has_wanted(search, buf_view(&hashing.hashes));
     if (store->cache_put != NULL)
-        store->cache_put(store, cache_key(store, line), buf_view(&hashes));
+        store->cache_put(store, cache_key(store, line), buf_view(&hashing.hashes));
 out:
+    arena_deinit(&hashing.scratch);
     arena_deinit(&arena);
     return result;
 }
@@ -89,8 +130,7 @@ static status search_all(struct search *search, size_t count, struct diag *diag)
     for (size_t i = 0; i < count; i++) {
         const struct manifest_file *line = &search->lines[i];
         bool *may_have = &search->may_have[i];
-        *may_have &= search->wanted.size > 0 && line->content == MANIFEST_DATA &&
-                     line->added_files + line->existing_files > 0;
+        *may_have &= search->wanted.size > 0 && line->added_files + line->existing_files > 0;
         if (*may_have &&
             (store->cache_test == NULL ||
              !store->cache_test(store, cache_key(store, line), has_wanted, search, may_have)))
@@ -121,4 +161,19 @@ status delta_locate(struct delta_store *store, const struct id_set *files,
         result = search_all(&search, count, diag);
     arena_deinit(&arena);
     return result;
+}
+
+status delta_locate_deletes(struct delta_store *store, const struct id_set *files,
+                            const struct manifest_file *lines, size_t count, struct arena *arena,
+                            struct diag *diag, bool *out_any)
+{
+    bool *may_have;
+    TRY(ALLOCATE(arena, may_have, count + 1, diag));
+    for (size_t i = 0; i < count; i++)
+        may_have[i] = lines[i].content == MANIFEST_DELETES;
+    TRY(delta_locate(store, files, lines, count, diag, may_have));
+    *out_any = false;
+    for (size_t i = 0; i < count; i++)
+        *out_any |= may_have[i];
+    return OK;
 }

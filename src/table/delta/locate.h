@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * locate.h - finds the data manifests that list certain files, mostly without reading them.
+ * locate.h - finds the manifests that concern certain data files, mostly without reading them.
  *
  * Delta reads a file once however often it was added, and Iceberg reads every copy. So each commit
  * must know whether the table already has its files. A manifest never changes, so the store's cache
  * keeps the sorted hashes of its keys, at 8 bytes for each file. A manifest is read only if the
- * cache lacks its hashes.
+ * cache lacks its hashes. The hashes of a delete manifest stand for the data files that lose rows.
  */
 #include "base/id_set.h"
 #include "table/delta/paths.h"
@@ -17,3 +17,7 @@
 status delta_locate(struct delta_store *store, const struct id_set *files,
                     const struct manifest_file *lines, size_t count, struct diag *diag,
                     bool *may_have);
+/* Whether any delete file of these manifests may name one of the files. */
+status delta_locate_deletes(struct delta_store *store, const struct id_set *files,
+                            const struct manifest_file *lines, size_t count, struct arena *arena,
+                            struct diag *diag, bool *out_any);

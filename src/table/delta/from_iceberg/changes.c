@@ -44,19 +44,26 @@ status delta__each_entry(struct delta_job *job, const struct manifest_file *line
 
 static status refuse_second_copy(struct delta_job *job, struct str key)
 {
-    return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                "the table has the file %.*s twice, and Delta would read it once. To have its rows "
-                "twice, add a copy under another name",
-                STR_ARG(str_cut(key, 300)));
+    return FAIL(
+        job->diag, ILLEGAL_ARGUMENT,
+        "the table would have the file %.*s twice, and Delta would read it once. To have its rows "
+        "twice, add a copy under another name",
+        STR_ARG(str_cut(key, 300)));
 }
 
-static status check_untouched(struct delta_job *job, const struct data_entry *entry, struct str key,
-                              void *context)
+static status note_shared(struct delta_job *job, const struct data_entry *entry, struct str key,
+                          void *context)
 {
-    (void)entry;
+    struct touched *file = id_set_find(&job->touched, delta_key_id(key));
     (void)context;
-    return id_set_find(&job->touched, delta_key_id(key)) == NULL ? OK
-                                                                 : refuse_second_copy(job, key);
+    if (file == NULL)
+        return OK;
+    if (file->is_listed)
+        return refuse_second_copy(job, key);
+    /* The commit removes a second copy that an earlier release has accepted, so the file stays. */
+    file->is_listed = file->has_new_deletes = true;
+    file->sequence_number = entry->sequence_number;
+    return OK;
 }
 
 static status note_old(struct delta_job *job, const struct data_entry *entry, struct str key,
@@ -81,6 +88,7 @@ static status note_new(struct delta_job *job, const struct data_entry *entry, st
     file->is_listed = true;
     /* Added anew, it has lost its older deletes. */
     file->has_new_deletes = file->was_listed && file->sequence_number != entry->sequence_number;
+    file->is_added = !file->was_listed || file->has_new_deletes;
     file->sequence_number = entry->sequence_number;
     job->keeps_files |= file->was_listed;
     return OK;
@@ -305,11 +313,11 @@ static status check_shared(struct delta_job *job, const struct side *after)
     bool *may_have;
     TRY(ALLOCATE(job->arena, may_have, after->count + 1, job->diag));
     for (size_t i = 0; i < after->count; i++)
-        may_have[i] = !after->is_own[i];
+        may_have[i] = !after->is_own[i] && after->lines[i].content == MANIFEST_DATA;
     TRY(delta_locate(job->store, &job->touched, after->lines, after->count, job->diag, may_have));
     for (size_t i = 0; i < after->count; i++)
         if (may_have[i])
-            TRY(delta__each_entry(job, &after->lines[i], false, check_untouched, NULL));
+            TRY(delta__each_entry(job, &after->lines[i], false, note_shared, NULL));
     return OK;
 }
 
@@ -333,6 +341,10 @@ static status compare_deletes(struct targets *targets, const struct side *before
         const struct touched *file = id_set_at(&job->touched, i);
         collects = file->has_new_deletes && needs_vector(file);
     }
+    /* An added file may have been in the table before, and left its deletes behind. */
+    if (!collects)
+        TRY(delta_locate_deletes(job->store, &job->touched, after->lines, after->count, job->arena,
+                                 job->diag, &collects));
     targets->collects = true;
     for (size_t i = 0; i < after->count && collects; i++)
         if (after->lines[i].content == MANIFEST_DELETES)
@@ -368,7 +380,8 @@ status delta__find_changes(struct delta_job *job)
     return result;
 }
 
-status delta__deleted_rows(struct delta_job *job, const struct touched *file, struct positions *out)
+static status read_deleted_rows(struct delta_job *job, const struct touched *file,
+                                struct positions *out)
 {
     for (const struct file_deletes *one = file->deletes; one != NULL; one = one->next) {
         struct str blob;
@@ -384,5 +397,26 @@ status delta__deleted_rows(struct delta_job *job, const struct touched *file, st
     for (const struct file_deletes *one = file->deletes; one != NULL; one = one->next)
         if (one->sequence_number >= file->sequence_number)
             TRY(positions_add_all(out, &one->rows, 0, job->diag));
+    return OK;
+}
+
+/* By the specification, deletes that are older than their file do not count. DuckDB applies
+ * them. */
+status delta__deleted_rows(struct delta_job *job, const struct touched *file, struct str key,
+                           struct positions *out)
+{
+    TRY(read_deleted_rows(job, file, out));
+    uint64_t count = positions_count(out);
+    for (const struct file_deletes *one = file->deletes; one != NULL; one = one->next) {
+        if (!file->is_added || one->sequence_number >= file->sequence_number)
+            continue;
+        TRY(positions_add_all(out, &one->rows, 0, job->diag));
+        if (one->vector.size > 0 || positions_count(out) != count)
+            return FAIL(
+                job->diag, ILLEGAL_ARGUMENT,
+                "the table still has deletes from before the file %.*s was added again, and only "
+                "some readers would apply them. Add a copy of the file under another name",
+                STR_ARG(str_cut(key, 300)));
+    }
     return OK;
 }

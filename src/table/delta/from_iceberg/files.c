@@ -16,12 +16,12 @@
 enum { KEPT_BYTES = 128 << 10 };
 
 /* Writes ,"deletionVector":{...} if the file has deleted rows. */
-static status write_vector(struct delta_job *job, const struct touched *file, struct arena *arena,
-                           struct buf *out, bool *out_has_one)
+static status write_vector(struct delta_job *job, const struct touched *file, struct str key,
+                           struct arena *arena, struct buf *out, bool *out_has_one)
 {
     struct positions rows;
     positions_init(&rows, arena);
-    TRY(delta__deleted_rows(job, file, &rows));
+    TRY(delta__deleted_rows(job, file, key, &rows));
     *out_has_one = positions_count(&rows) > 0;
     if (!*out_has_one)
         return OK;
@@ -134,7 +134,7 @@ static status revise(struct delta_job *job, const struct touched *file,
     bool has_vector = false;
     buf_init(&vector, add->arena, DELTA_ACTION_BYTES_MAX);
     stats = vector;
-    TRY(write_vector(job, file, add->arena, &vector, &has_vector));
+    TRY(write_vector(job, file, add->key, add->arena, &vector, &has_vector));
     TRY(buf_finish(&vector, "a deletion vector", job->diag));
     if (!has_vector && add->vector == NULL)
         return OK;
@@ -287,10 +287,23 @@ static status check_batch(struct adder *adder)
     return OK;
 }
 
-static status check_file(struct adder *adder, const struct data_file *file, const struct spec *spec)
+/* Some readers shorten such a path to the path of another file. Reading it shows whether it is
+ * real. */
+static bool may_be_alias(struct str key)
+{
+    for (size_t i = 0; i < key.size; i++) {
+        char c = key.data[i];
+        if (c == '#' || c == '?' || ((c == '.' || c == '/') && (i == 0 || key.data[i - 1] == '/')))
+            return true;
+    }
+    return false;
+}
+
+static status check_file(struct adder *adder, const struct data_file *file, struct str key,
+                         const struct spec *spec)
 {
     struct delta_job *job = adder->job;
-    bool needs_footer = adder->checks_all;
+    bool needs_footer = adder->checks_all || may_be_alias(key);
     if (!str_eq_nocase(file->format, STR("parquet")) || file->key_metadata.data != NULL)
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "the file %.*s is encrypted, or is not Parquet",
                     STR_ARG(str_cut(file->path, 300)));
@@ -327,7 +340,7 @@ static status write_add(struct delta_job *job, const struct data_entry *entry, s
     bool has_vector = false;
     if (touched == NULL || touched->was_listed)
         return OK;
-    TRY(check_file(adder, file, spec));
+    TRY(check_file(adder, file, key, spec));
     if (touched->is_in_log)
         return OK;
     arena_rewind(&adder->arena, KEPT_BYTES);
@@ -338,7 +351,7 @@ static status write_add(struct delta_job *job, const struct data_entry *entry, s
     buf_printf(out, ",\"size\":%" PRId64 ",\"modificationTime\":%" PRId64 ",\"partitionValues\":",
                file->size_bytes, job->state.timestamp_ms);
     TRY(delta_partition_write(&job->columns, spec, file, job->diag, out));
-    TRY(write_vector(job, touched, &adder->arena, out, &has_vector));
+    TRY(write_vector(job, touched, key, &adder->arena, out, &has_vector));
     if ((job->features & DELTA_HAS(ROW_IDS)) != 0) {
         buf_printf(out, ",\"baseRowId\":%" PRId64 ",\"defaultRowCommitVersion\":%" PRId64,
                    job->state.next_row_id, job->state.version);

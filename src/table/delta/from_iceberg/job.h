@@ -12,6 +12,7 @@
 struct touched {
     bool was_listed, is_listed; /* by manifests that only the old or the new snapshot has */
     bool has_new_deletes;
+    bool is_added;           /* for the first time, or with another sequence number */
     bool is_in_log;          /* of a log that is taken up again: it needs no action */
     bool has_loose_deletes;  /* new ones that Iceberg's readers find only by their partition */
     int32_t loose_spec;      /* of these */
@@ -72,7 +73,7 @@ typedef status delta_visit(struct delta_job *job, const struct data_entry *entry
 status delta__each_entry(struct delta_job *job, const struct manifest_file *line, bool with_metrics,
                          delta_visit *visit, void *context);
 /* Adds all deleted rows of a file to an empty set. */
-status delta__deleted_rows(struct delta_job *job, const struct touched *file,
+status delta__deleted_rows(struct delta_job *job, const struct touched *file, struct str key,
                            struct positions *out);
 
 /* files.c: writes the actions add and remove. */

@@ -43,6 +43,8 @@ static status note_action(void *context, const struct delta_action *action, stru
     struct delta_change *change;
     bool changes_data = true, is_add = action->kind == DELTA_ADD;
     delta_note_info(action, &commit->info);
+    commit->changes.is_restore |=
+        !is_add && str_is(json_text(action->body, "operation"), "RESTORE");
     if (!is_add && action->kind != DELTA_REMOVE)
         return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
     if (commit->draft->is_checked && !delta_key_is_inside(json_text(action->body, "path")))
@@ -62,6 +64,8 @@ static status note_action(void *context, const struct delta_action *action, stru
     commit->revised_count += is_revised;
     if (!is_add || !change->is_removed)
         change->rows_before = rows;
+    if (is_add)
+        change->rows_after = rows;
     *(is_add ? &change->is_added : &change->is_removed) = true;
     *(is_add ? &commit->added_count : &commit->changes.removed_count) += 1;
     return OK;
@@ -93,6 +97,8 @@ static status make_snapshot(struct commit *commit)
     status result = OK;
     TRY_OUT(result, delta_snapshot_init(&commit->snapshot, commit->draft));
     TRY_OUT(result, delta_carry_old_files(&commit->snapshot, &commit->changes));
+    if (commit->changes.needs_rebuild)
+        goto out;
     TRY_OUT(result, read_actions(commit, 1U << DELTA_ADD, add_file));
     TRY_OUT(result, delta_snapshot_flush(&commit->snapshot));
     TRY_OUT(result, delta_snapshot_finish(&commit->snapshot, operation_of(commit)));
@@ -175,8 +181,11 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
     if (commit->is_unclear)
         return FAIL(draft->diag, UNPROCESSABLE, "the commit names a file twice");
     TRY(delta_spellings_check(&commit->spellings, draft->store, segment, arena, draft->diag));
-    if (!is_new || draft->table.current == NULL)
-        return commit->changes.paths.count == 0 ? OK : make_snapshot(commit);
+    if (!is_new || draft->table.current == NULL) {
+        TRY(commit->changes.paths.count == 0 ? OK : make_snapshot(commit));
+        if (!commit->changes.needs_rebuild)
+            return OK;
+    }
     TRY(delta_segment_find(draft->store, segment->version, arena, draft->diag, &whole));
     whole.staged = segment->staged;
     whole.staged_count = segment->staged_count;

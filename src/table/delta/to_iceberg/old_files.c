@@ -6,6 +6,8 @@
  * O2  A file of position deletes for several data files cannot be dropped. While the table has
  *     one, a file whose vector changes is added anew: its higher sequence number ends old deletes.
  * O3  Small manifests are merged when there are many, so that the list stays short.
+ * O4  DuckDB applies position deletes whatever their sequence number. So if a commit brings back
+ *     rows that a remaining delete file names, as RESTORE may, no manifest is carried.
  */
 #include "table/delta/to_iceberg/old_files.h"
 
@@ -182,6 +184,28 @@ static status find_all(struct carry *carry, const struct manifest_file *lines, s
     return check_changes(carry);
 }
 
+/* Looks for deletes that would hide rows which the commit brings back (O4). */
+static status find_stale_deletes(struct carry *carry, const struct manifest_file *lines,
+                                 size_t count)
+{
+    struct delta_changes *changes = carry->changes;
+    struct id_set revived = {.allocator = changes->paths.allocator};
+    status result = OK;
+    for (size_t i = 0; i < changes->paths.count; i++) {
+        const struct delta_change *change = id_set_at(&changes->paths, i);
+        bool may_gain_rows = carry->has_shared_deletes && change->is_removed &&
+                             (changes->is_restore || change->rows_after <= change->rows_before);
+        if (change->is_added && (!change->is_found || may_gain_rows))
+            TRY_OUT(result, id_set_add(&revived, id_set_id_at(&changes->paths, i), carry->diag,
+                                       NULL, NULL));
+    }
+    result = delta_locate_deletes(carry->snapshot->draft->store, &revived, lines, count,
+                                  &carry->snapshot->arena, carry->diag, &changes->needs_rebuild);
+out:
+    id_set_deinit(&revived);
+    return result;
+}
+
 /* Small manifests are merged when there are many, to keep the manifest list short (O3). */
 static bool is_small(const struct carry *carry, const struct manifest_file *line)
 {
@@ -200,6 +224,10 @@ static status carry_all(struct carry *carry)
     if (is_touched == NULL)
         return NO_MEMORY(carry->diag);
     TRY(find_all(carry, lines, count, is_touched));
+    if (carry->changes->find == NULL)
+        TRY(find_stale_deletes(carry, lines, count));
+    if (carry->changes->needs_rebuild)
+        return OK;
     for (size_t i = 0; i < count; i++)
         small += is_small(carry, &lines[i]);
     for (size_t i = 0; i < count; i++) {

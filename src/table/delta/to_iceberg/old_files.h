@@ -11,7 +11,7 @@
 struct delta_change {
     bool is_added, is_removed;
     bool may_be_missing;
-    int64_t rows_before;                /* that Delta's vector had deleted */
+    int64_t rows_before, rows_after;    /* that Delta's vectors delete */
     const struct data_file *known;      /* the table has the file, and keeps its entry */
     bool is_found;                      /* in the table */
     int64_t delete_files, deleted_rows; /* that Iceberg had for it */
@@ -19,6 +19,8 @@ struct delta_change {
 struct delta_changes {
     struct id_set paths; /* by delta_key_id */
     size_t removed_count;
+    bool is_restore;    /* even a larger vector may lack rows of the previous one */
+    bool needs_rebuild; /* a result: nothing was carried, and the snapshot needs all files anew */
     /* Finds a change by something else than the file's whole key. May be NULL. With it, the
      * search ends when all removed files are found. */
     struct delta_change *(*find)(struct delta_changes *self, struct str key);
