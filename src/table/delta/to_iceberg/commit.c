@@ -37,14 +37,20 @@ static status read_actions(struct commit *commit, unsigned kinds,
                : delta_read_commit(&reading, commit->location, commit->draft->diag);
 }
 
+static bool only_grows_vectors(struct str operation)
+{
+    return str_is(operation, "DELETE") || str_is(operation, "UPDATE") || str_is(operation, "MERGE");
+}
+
 static status note_action(void *context, const struct delta_action *action, struct diag *diag)
 {
     struct commit *commit = context;
     struct delta_change *change;
     bool changes_data = true, is_add = action->kind == DELTA_ADD;
     delta_note_info(action, &commit->info);
-    commit->changes.is_restore |=
-        !is_add && str_is(json_text(action->body, "operation"), "RESTORE");
+    if (action->kind == DELTA_COMMIT_INFO)
+        commit->changes.only_grows_vectors =
+            only_grows_vectors(json_text(action->body, "operation"));
     if (!is_add && action->kind != DELTA_REMOVE)
         return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
     if (commit->draft->is_checked && !delta_key_is_inside(json_text(action->body, "path")))

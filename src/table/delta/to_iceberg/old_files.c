@@ -193,8 +193,9 @@ static status find_stale_deletes(struct carry *carry, const struct manifest_file
     status result = OK;
     for (size_t i = 0; i < changes->paths.count; i++) {
         const struct delta_change *change = id_set_at(&changes->paths, i);
-        bool may_gain_rows = carry->has_shared_deletes && change->is_removed &&
-                             (changes->is_restore || change->rows_after <= change->rows_before);
+        bool may_gain_rows =
+            carry->has_shared_deletes && change->is_removed &&
+            (!changes->only_grows_vectors || change->rows_after <= change->rows_before);
         if (change->is_added && (!change->is_found || may_gain_rows))
             TRY_OUT(result, id_set_add(&revived, id_set_id_at(&changes->paths, i), carry->diag,
                                        NULL, NULL));

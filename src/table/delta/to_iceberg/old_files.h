@@ -19,7 +19,7 @@ struct delta_change {
 struct delta_changes {
     struct id_set paths; /* by delta_key_id */
     size_t removed_count;
-    bool is_restore;    /* even a larger vector may lack rows of the previous one */
+    bool only_grows_vectors; /* by its operation; else even a larger vector may lack earlier rows */
     bool needs_rebuild; /* a result: nothing was carried, and the snapshot needs all files anew */
     /* Finds a change by something else than the file's whole key. May be NULL. With it, the
      * search ends when all removed files are found. */
