@@ -109,9 +109,11 @@ def query_engine(name, catalogs):
         (folder / f"etc/catalog/{catalog}.properties").write_text(text)
         plugin = text.split("connector.name=")[1].split()[0].replace("_", "-")
         (folder / "plugin" / plugin).symlink_to(home / f"opt/{name}-server/plugin" / plugin)
+    # Without `datasources`, Presto takes queries some seconds before its node offers the catalogs.
     (folder / "config").write_text(
         f"http-server.http.port={port}\ndiscovery.uri={uri}\ntask.concurrency=1\n" +
         ("coordinator=true\nnode-scheduler.include-coordinator=true\n"
+         f"datasources={','.join(catalogs)}\n"
          "discovery-server.enabled=true\nquery.max-memory-per-node=300MB\n"
          "query.max-total-memory-per-node=400MB\n" * is_presto))
 
