@@ -127,6 +127,8 @@ def test_rows_return_from_a_delete_file_that_covers_two_files():
     parent = table.refresh().current_snapshot()
     commit_list(lake, "covers", parent, [*parent.manifests(table.io), writer.to_manifest_file()])
     assert ids(lake.agree("covers")) == [2, 4]
+    with refused("twice"):  # Delta would keep the file both with its vector and without
+        commit(lake, "covers", adds[0])
     revised = next(each["add"] for each in actions(lake.folder("covers"), 3)
                    if each.get("add", {}).get("path") == adds[0]["add"]["path"])
     commit(lake, "covers", {"remove": revised}, adds[0])

@@ -147,6 +147,9 @@ static status check_changes(struct carry *carry)
         if (change->is_found && is_exact && change->deleted_rows != change->rows_before)
             return FAIL(carry->diag, UNPROCESSABLE,
                         "the commit names a file with another deletion vector than the table has");
+        /* Only the log shows whether an add without a remove has the file's current vector. */
+        carry->changes->needs_rebuild |=
+            carry->changes->find == NULL && change->is_found && !change->is_removed && !is_exact;
         if (carry->has_shared_deletes)
             change->known = NULL;
     }
@@ -194,7 +197,7 @@ static status find_stale_deletes(struct carry *carry, const struct manifest_file
     for (size_t i = 0; i < changes->paths.count; i++) {
         const struct delta_change *change = id_set_at(&changes->paths, i);
         bool may_gain_rows =
-            carry->has_shared_deletes && change->is_removed &&
+            carry->has_shared_deletes &&
             (!changes->only_grows_vectors || change->rows_after <= change->rows_before);
         if (change->is_added && (!change->is_found || may_gain_rows))
             TRY_OUT(result, id_set_add(&revived, id_set_id_at(&changes->paths, i), carry->diag,
@@ -225,7 +228,7 @@ static status carry_all(struct carry *carry)
     if (is_touched == NULL)
         return NO_MEMORY(carry->diag);
     TRY(find_all(carry, lines, count, is_touched));
-    if (carry->changes->find == NULL)
+    if (carry->changes->find == NULL && !carry->changes->needs_rebuild)
         TRY(find_stale_deletes(carry, lines, count));
     if (carry->changes->needs_rebuild)
         return OK;
