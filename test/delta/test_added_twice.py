@@ -135,6 +135,20 @@ def test_rows_return_from_a_delete_file_that_covers_two_files():
     assert ids(lake.sql("FROM lake.ns.covers")) == ids(lake.agree("covers")) == [1, 2, 4]
 
 
+def test_another_vector_of_the_same_size_is_refused():
+    lake = shared()
+    lake.create("vectors", {**SHARED, "format-version": "2"})
+    for first in (1, 3):
+        commit(lake, "vectors", lake.add_action("vectors", rows(first, first + 1)))
+    lake.sql("DELETE FROM lake.ns.vectors WHERE id IN (1, 4)")
+    one, other = (each["add"] for each in actions(lake.folder("vectors"), 3) if "add" in each)
+    for kind in ("add", "remove"):
+        with refused("another deletion vector"):
+            commit(lake, "vectors", {kind: {**one, "deletionVector": other["deletionVector"]}})
+    commit(lake, "vectors", {"add": one})
+    assert ids(lake.agree("vectors")) == [2, 3]
+
+
 def test_a_delta_client_adds_no_second_copy_whatever_the_age():
     with start() as lake:
         lake.create("t", SHARED)

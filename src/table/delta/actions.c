@@ -285,3 +285,12 @@ status delta_read_checkpoint(const struct delta_reading *reading, struct str loc
     return str_ends(location, STR(".json")) ? read_json(reading, location, true, diag)
                                             : read_parquet(reading, location, true, diag);
 }
+
+uint64_t delta_vector_id(const struct json *vector)
+{
+    if (vector == NULL)
+        return 0;
+    uint64_t seed =
+        str_hash(json_text(vector, "storageType")) + (uint64_t)json_i64_or(vector, "offset", -1);
+    return hash128(json_text(vector, "pathOrInlineDv"), seed).low;
+}

@@ -61,3 +61,6 @@ status delta_parse(struct str text, struct arena *arena, struct diag *diag,
 status delta_parse_buf(const struct buf *text, struct diag *diag, const struct json **out);
 status delta_copy(const struct json *json, struct arena *arena, struct diag *diag,
                   const struct json **out);
+
+/* Delta identifies a file by its path together with this id of its vector. 0: `vector` is NULL. */
+uint64_t delta_vector_id(const struct json *vector);

@@ -233,9 +233,7 @@ static struct hash128 id_of(const struct replay *replay, const struct delta_acti
     case DELTA_REMOVE:
         if (vector == NULL)
             return delta_key_id(name);
-        seed = str_hash(json_text(vector, "storageType")) +
-               (uint64_t)json_i64_or(vector, "offset", -1);
-        return hash128(name, hash128(json_text(vector, "pathOrInlineDv"), seed).low);
+        return hash128(name, delta_vector_id(vector));
     default: return hash128(STR(""), seed);
     }
 }

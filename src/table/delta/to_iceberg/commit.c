@@ -18,7 +18,7 @@ struct commit {
     struct str text; /* data == NULL: it is too large to be kept */
     struct delta_commit_info info;
     struct delta_changes changes;
-    struct delta_spellings spellings;
+    struct delta_spellings spellings, second_adds;
     size_t added_count, revised_count;
     bool changes_data;
     bool adds_again; /* a file that the table has; its new statistics may hide rows */
@@ -84,6 +84,8 @@ static status add_file(void *context, const struct delta_action *add, struct dia
     if (change == NULL || !change->is_added)
         return FAIL(diag, ILLEGAL_ARGUMENT, "a Delta commit has changed while it was read");
     commit->adds_again |= change->is_found;
+    if (commit->draft->is_checked && change->is_found && !change->is_removed)
+        TRY(delta_spellings_note(&commit->second_adds, add, diag));
     return delta_snapshot_add(&commit->snapshot, add, change->known);
 }
 
@@ -190,7 +192,8 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
     if (!is_new || draft->table.current == NULL) {
         TRY(commit->changes.paths.count == 0 ? OK : make_snapshot(commit));
         if (!commit->changes.needs_rebuild)
-            return OK;
+            return delta_spellings_check(&commit->second_adds, draft->store, segment, arena,
+                                         draft->diag);
     }
     TRY(delta_segment_find(draft->store, segment->version, arena, draft->diag, &whole));
     whole.staged = segment->staged;
@@ -211,6 +214,7 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
         return NO_MEMORY(draft->diag);
     arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
     delta_spellings_init(&commit.spellings, store->allocator);
+    delta_spellings_init(&commit.second_adds, store->allocator);
     status result = store->reader.read(&store->reader, location, SMALL_COMMIT_BYTES, &arena,
                                        draft->diag, &commit.text);
     if (result.code == STATUS_TOO_LARGE) {
@@ -220,6 +224,7 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
     if (is_ok(result))
         result = take_commit(&commit, segment, &arena);
     delta_spellings_deinit(&commit.spellings);
+    delta_spellings_deinit(&commit.second_adds);
     id_set_deinit(&commit.changes.paths);
     arena_deinit(&arena);
     return result;

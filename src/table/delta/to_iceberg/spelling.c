@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * spelling.c - checks that a Delta remove action spells its path as the add action did.
+ * spelling.c - checks that a Delta commit names an existing file as the log does.
  */
 #include "table/delta/to_iceberg/spelling.h"
 
+struct spelling {
+    uint64_t path, vector; /* fingerprints */
+};
+
 void delta_spellings_init(struct delta_spellings *self, struct allocator *allocator)
 {
-    *self = (struct delta_spellings){.paths = {allocator, sizeof(uint64_t)}};
+    *self = (struct delta_spellings){.paths = {allocator, sizeof(struct spelling)}};
 }
 
 void delta_spellings_deinit(struct delta_spellings *self)
@@ -14,13 +18,13 @@ void delta_spellings_deinit(struct delta_spellings *self)
     id_set_deinit(&self->paths);
 }
 
-status delta_spellings_note(struct delta_spellings *self, const struct delta_action *remove,
+status delta_spellings_note(struct delta_spellings *self, const struct delta_action *action,
                             struct diag *diag)
 {
-    struct str path = json_text(remove->body, "path");
-    uint64_t *spelling;
-    TRY(id_set_add(&self->paths, delta_key_id(remove->key), diag, (void *)&spelling, NULL));
-    *spelling = hash128(path, 0).low;
+    struct str path = json_text(action->body, "path");
+    struct spelling *spelling;
+    TRY(id_set_add(&self->paths, delta_key_id(action->key), diag, (void *)&spelling, NULL));
+    *spelling = (struct spelling){hash128(path, 0).low, delta_vector_id(action->vector)};
     return OK;
 }
 
@@ -33,14 +37,19 @@ static bool wants(void *context, struct str key)
 static status compare(void *context, const struct delta_action *add, struct diag *diag)
 {
     struct delta_spellings *self = context;
-    const uint64_t *spelling = id_set_find(&self->paths, delta_key_id(add->key));
+    const struct spelling *spelling = id_set_find(&self->paths, delta_key_id(add->key));
     struct str path = json_text(add->body, "path");
-    if (*spelling != hash128(path, 0).low)
+    if (spelling->path != hash128(path, 0).low)
         return FAIL(
             diag, ILLEGAL_ARGUMENT,
-            "the commit removes %.*s under another spelling of that path, so Delta's "
+            "the commit names %.*s under another spelling of that path, so Delta's "
             "readers would keep its rows. First run: tarn table compact TABLE -p rewrite-all=true",
             STR_ARG(str_cut(path, 300)));
+    if (spelling->vector != delta_vector_id(add->vector))
+        return FAIL(diag, UNPROCESSABLE,
+                    "the commit names %.*s with another deletion vector than the table has, so "
+                    "Delta's readers would keep its rows or read them twice",
+                    STR_ARG(str_cut(path, 300)));
     return ++self->found == self->paths.count ? (status){STATUS_CANCELLED} : OK;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * spelling.h - a remove must spell its path as the add did.
+ * spelling.h - a remove, or a second add, must have the path and the vector of the first add.
  *
  * Delta's readers compare the bytes of paths, so a remove of "a+b" leaves them the file "a%2Bb".
  * deltalake encodes each path anew, and so writes such removes for the files of other writers.
@@ -10,13 +10,13 @@
 #include "table/delta/log.h"
 
 struct delta_spellings {
-    struct id_set paths; /* by delta_key_id: the fingerprint of the path in the remove */
+    struct id_set paths; /* by delta_key_id: how the commit names the file */
     size_t found;
 };
 void delta_spellings_init(struct delta_spellings *self, struct allocator *allocator);
 void delta_spellings_deinit(struct delta_spellings *self);
 /* Keeps plain paths too, because release 0.4 has let second spellings of them into logs. */
-status delta_spellings_note(struct delta_spellings *self, const struct delta_action *remove,
+status delta_spellings_note(struct delta_spellings *self, const struct delta_action *action,
                             struct diag *diag);
 /* Looks the kept paths up in the version before `commit`. ILLEGAL_ARGUMENT. */
 status delta_spellings_check(struct delta_spellings *self, struct delta_store *store,
