@@ -52,6 +52,31 @@ def test_vectors_of_both_formats():
         assert ids(agree(lake, spark, "holes")) == list(range(number + 1, 10))
 
 
+def test_restore_to_larger_vectors_brings_other_rows_back():
+    """DELETE only adds to a vector, so a delete file for two data files may stay. RESTORE may
+    choose a larger vector that lacks a row of that delete file."""
+    only_with_all()
+    lake = shared()
+    spark = Spark(lake)
+    table = lake.create("restored", {**SHARED, "format-version": "2",
+                                     "write.delete.mode": "merge-on-read",
+                                     "write.delete.granularity": "partition"})
+    for first in (0, 4):
+        table.append(rows(*range(first, first + 4)))
+    spark.sql("DELETE FROM ice.ns.restored WHERE id % 4 > 0")
+    spark.sql("ALTER TABLE lake.ns.restored SET TBLPROPERTIES (delta.enableDeletionVectors = true)")
+    spark.sql("RESTORE lake.ns.restored VERSION AS OF 2")
+    assert ids(agree(lake, spark, "restored")) == list(range(8))
+    spark.sql("DELETE FROM ice.ns.restored WHERE id % 4 = 0")
+    delete_files = "SELECT file_path FROM ice.ns.restored.delete_files"
+    (for_both,) = lines(spark.sql(delete_files))
+    spark.sql("DELETE FROM lake.ns.restored WHERE id % 4 = 1")
+    assert ids(agree(lake, spark, "restored")) == [2, 3, 6, 7]
+    assert for_both in lines(spark.sql(delete_files))
+    spark.sql("RESTORE lake.ns.restored VERSION AS OF 3")
+    assert ids(agree(lake, spark, "restored")) == [0, 4]
+
+
 def test_compaction_keeps_row_ids_and_physical_names():
     only_with_all()
     lake = shared()
