@@ -309,3 +309,15 @@ def test_a_plain_path_has_one_spelling():
         with refused("has an unusual spelling"):
             lake.call("POST", lake.route("needless"),
                       lake.stage("needless", {"add": add | {"path": path}}))
+
+
+def test_a_partition_value_may_look_like_a_path():
+    lake = shared()
+    table = lake.create("dotted", SHARED)
+    table.update_spec().add_identity("name").commit()
+    lake.sql("INSERT INTO lake.ns.dotted VALUES (1, 'a/./b'), (2, 'a/./b'), (3, 'a/b')")
+    lake.sql("DELETE FROM lake.ns.dotted WHERE id = 1")
+    assert ids(lake.agree("dotted")) == [2, 3]
+    lake.tarn("table", "verify", "ns.dotted")
+    assert lake.rewrite("dotted")["added-data-files"] == 2
+    assert ids(lake.agree("dotted")) == [2, 3]

@@ -200,11 +200,13 @@ static void files_may_be_named_after_values(void **state)
         {"s3a://b/lake/data/tz=America%2FNew_York/x.parquet",
          "s3://b/lake/data/tz=America%2FNew_York/x.parquet"},
         {"s3://b/lake/data/v=a%5Cb%0A%3F%23/x", "s3://b/lake/data/v=a%5Cb%0A%3F%23/x"},
+        {"s3://b/lake/data/v=a%2F.%2Fb/x", "s3://b/lake/data/v=a%2F.%2Fb/x"},
         {"s3://b/lake/data/v=%2F/x", "s3://b/lake/data/v=%2F/x"},
     };
     static const char *const unclear[] = {
         "s3://b/lake/a//x",         "s3://b/lake/%2e%2e/x", "s3://b/lake/a%2F..%2F..%2F../x",
         "s3://b/lake/a%5C..%5Cb/x", "s3a://b/lake/x?y",     "/lake/x",
+        "s3://b/lake/%2e/x",        "s3://b/lake/.%2Fx",
     };
     static const char *const elsewhere[] = {"s3://b/lake2/x", "s3://c/lake/x", "hdfs://b/lake/x",
                                             "gs://b/lake//x"};

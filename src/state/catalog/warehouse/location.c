@@ -62,7 +62,8 @@ static const char *bytes_defect(struct str segment)
     return NULL;
 }
 
-/* Finds "." and ".." among the pieces of a decoded segment. */
+/* Finds ".." among the pieces of a decoded segment. A "." inside a partition value such as "a/./b"
+ * leads to no other folder, but a leading one would spell the name of another file. */
 static const char *steps_defect(struct str text)
 {
     size_t from = 0;
@@ -70,7 +71,7 @@ static const char *steps_defect(struct str text)
         if (i < text.size && text.data[i] != '/' && text.data[i] != '\\')
             continue;
         struct str piece = str_slice(text, from, i);
-        if (str_is(piece, ".") || str_is(piece, ".."))
+        if ((from == 0 && str_is(piece, ".")) || str_is(piece, ".."))
             return "it has a hidden '.' or '..'";
         from = i + 1;
     }
