@@ -14,7 +14,6 @@
 enum { TELL_TURN = 150 }; /* turns of at least 20 ms */
 
 struct warehouse_wish {
-    struct arena *arena;
     struct str name;
     struct str location;
     enum catalog_publish publish;
@@ -88,56 +87,57 @@ status server__shared_folders(struct server *server, struct diag *diag,
     return OK;
 }
 
-/* Whether the state has exactly this warehouse. Then nothing is written, so this works on a full
- * disk. */
-static bool has_warehouse(struct server *server, const struct warehouse_wish *wanted)
+static bool find_warehouse(struct server *server, const struct server_warehouse *warehouse,
+                           struct arena *arena, struct catalog_warehouse *out)
 {
-    struct catalog_warehouse present;
     struct kv_snapshot *snapshot;
     if (!is_ok(node_read(server->node, NULL, &snapshot)))
         return false;
-    bool same = is_ok(catalog_warehouse_get(&snapshot->reader, wanted->arena, wanted->name,
-                                            &server->catalog, NULL, &present)) &&
-                str_eq(present.location, wanted->location) && present.publish == wanted->publish;
+    bool exists = is_ok(catalog_warehouse_get(&snapshot->reader, arena, str_from(warehouse->name),
+                                              &server->catalog, NULL, out));
     kv_snapshot_close(snapshot);
-    return same;
+    return exists;
 }
 
-/* Adds a remedy to the error if a folder was restored or moved: its tables still name the old
- * place. */
-static void suggest_location(struct server *server, const struct warehouse_wish *wanted,
-                             struct diag *diag)
+/* Whether a warehouse has the default location in some data folder. That folder may have been
+ * moved or restored since, and the default then names another place. */
+static bool is_in_data_folder(const struct server *server,
+                              const struct catalog_warehouse *warehouse)
 {
-    struct catalog_warehouse present;
-    struct kv_snapshot *snapshot;
-    if (!is_ok(node_read(server->node, NULL, &snapshot)))
-        return;
-    if (is_ok(catalog_warehouse_get(&snapshot->reader, wanted->arena, wanted->name,
-                                    &server->catalog, NULL, &present)) &&
-        !str_eq(present.location, wanted->location))
-        (void)FAIL(diag, ILLEGAL_ARGUMENT,
-                   "--warehouse %.*s=%.*s leaves it where it is, with its tables",
-                   STR_ARG(present.name), STR_ARG(present.location));
-    kv_snapshot_close(snapshot);
+    struct str location = warehouse->location;
+    if (server->config->warehouse_root != NULL &&
+        catalog_location_within(location, server->api.warehouse_root))
+        return false;
+    return str_starts(location, STR("file:")) && str_ends(location, warehouse->name) &&
+           str_ends(str_slice(location, 0, location.size - warehouse->name.size),
+                    STR("/warehouse/"));
 }
 
 static status put_warehouse(struct server *server, const struct server_warehouse *warehouse,
                             struct diag *diag)
 {
     struct arena arena;
-    struct warehouse_wish wanted = {
-        .arena = &arena, .name = str_from(warehouse->name), .publish = warehouse->publish};
+    struct warehouse_wish wanted = {.name = str_from(warehouse->name),
+                                    .publish = warehouse->publish};
     const struct command command = {
         .operation = &warehouse_put, .user = &wanted, .options = &server->catalog};
     status result = OK;
     arena_init(&arena, allocator_heap(), 1 << 20);
-    wanted.location = warehouse_location(server, warehouse, &arena);
+    struct catalog_warehouse present;
+    bool exists = find_warehouse(server, warehouse, &arena, &present);
+    /* A default must not undo `tarn warehouse update`. */
+    bool stays = exists && warehouse->location == NULL && !is_in_data_folder(server, &present);
+    wanted.location = stays ? present.location : warehouse_location(server, warehouse, &arena);
+    bool moves = exists && !str_eq(present.location, wanted.location);
+    /* Nothing is written for an unchanged warehouse, so a node can start on a full disk. */
     if (wanted.location.data == NULL)
         result = FAIL(diag, NOMEM, "could not make the location of a warehouse");
-    else if (!has_warehouse(server, &wanted))
+    else if (!exists || moves || present.publish != wanted.publish)
         result = proposal_run(server->node, &command, &arena, diag);
-    if (result.code == STATUS_ILLEGAL_ARGUMENT && diag != NULL)
-        suggest_location(server, &wanted, diag);
+    if (result.code == STATUS_ILLEGAL_ARGUMENT && moves)
+        (void)FAIL(diag, ILLEGAL_ARGUMENT,
+                   "--warehouse %.*s=%.*s leaves it where it is, with its tables",
+                   STR_ARG(present.name), STR_ARG(present.location));
     arena_deinit(&arena);
     return result;
 }
@@ -180,20 +180,6 @@ status server__open_warehouses(struct server *server, struct diag *diag)
     return result;
 }
 
-/* In a cluster the leader makes the warehouses, and each node waits until they exist. If no
- * location is given, the first leader chooses it, since data folders differ. */
-static bool find_warehouse(struct server *server, const struct server_warehouse *warehouse,
-                           struct arena *arena, struct catalog_warehouse *out)
-{
-    struct kv_snapshot *snapshot;
-    if (!is_ok(node_read(server->node, NULL, &snapshot)))
-        return false;
-    bool exists = is_ok(catalog_warehouse_get(&snapshot->reader, arena, str_from(warehouse->name),
-                                              &server->catalog, NULL, out));
-    kv_snapshot_close(snapshot);
-    return exists;
-}
-
 /* Logs that a location has no effect: the warehouse is in another place, and this node may not move
  * it. */
 static void tell_ignored(struct server *server, const struct server_warehouse *warehouse,
@@ -222,8 +208,9 @@ static void tell_missing(struct server *server, const struct server_warehouse *w
                     "%s", why);
 }
 
-/* Makes or changes a warehouse if this node leads. Returns whether it exists and nothing is left to
- * do. */
+/* In a cluster the leader makes or changes a warehouse, and each node waits until it exists. If no
+ * location is given, the first leader chooses it, since data folders differ. Returns whether
+ * nothing is left to do. */
 static bool settle_warehouse(struct server *server, const struct server_warehouse *warehouse,
                              bool tells)
 {
