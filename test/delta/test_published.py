@@ -211,3 +211,33 @@ def test_a_damaged_log_is_reported_and_made_anew():
     until(lambda: lake.send("POST", "/v1/lake/namespaces/ns/tables/damaged", {
         "updates": [{"action": "set-properties", "updates": ON}]}).ok, "a new log")
     assert ids(lake.agree("damaged")) == [1]
+
+
+def test_expired_snapshots_are_deleted_after_their_table_is_gone():
+    lake = shared()
+
+    def waiting(name):
+        return [each.split()[0] for each in lake.admin.tarn("undrop", "list").splitlines()
+                if f"ns.{name}" in each]
+
+    def is_idle():
+        return not lake.admin.call("GET", "/management/v1/warehouse/lake/purges")["purges"]
+
+    for name, drop in (("purged", lake.catalog.purge_table), ("left", lake.catalog.drop_table)):
+        table = lake.create(name, {**ON, "delta.deletedFileRetentionDuration": "interval 0 days"})
+        folder = lake.folder(name)
+        table.append(rows(1))
+        (dead,) = table.scan().plan_files()
+        table.append(rows(2))
+        table.delete("id = 1")
+        assert lake.task("expire-snapshots", name, **{
+            "older-than-ms": 2**60, "grace-ms": 3600_000})["removed-snapshots"] == 2
+        drop(("ns", name))
+        until(lambda: len(waiting(name)) == 1 and is_idle(), "the table is gone")
+        assert files.exists(dead.file.file_path)
+        lake.admin.tarn("undrop", "expire", *waiting(name), "--yes")
+        until(lambda: not waiting(name) and is_idle(), "the snapshots are gone")
+        if name == "purged":
+            assert not files.below(folder), files.below(folder)
+        else:
+            assert ids(by_path(folder)) == [2]

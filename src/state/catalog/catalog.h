@@ -449,7 +449,8 @@ void catalog_files_close(struct catalog_files *files);
 status catalog_overlapping_tables(struct kv_reader *view, struct arena *arena,
                                   const struct catalog_drop_job *job, struct diag *diag,
                                   struct catalog_drop_job **out, size_t *out_count);
-/* Whether one of these tables, or expired snapshots of one, lies at, in or around its location. */
+/* Whether one of these tables, or expired snapshots of one, lies at, in or around its location.
+ * The dropped table's own expired snapshots do not count. */
 status catalog_place_is_shared(struct catalog_context *context, const struct catalog_drop_job *job,
                                bool *out);
 /*

@@ -74,7 +74,6 @@ struct purge {
     struct name_filter candidates;
     bool has_missed; /* some candidates could not be read */
     struct delete_batch batch;
-    uint64_t table;          /* whose expired snapshots are purged; 0: none */
     struct str delta_folder; /* the table's, if tarn has written a Delta log there */
     bool has_neighbour;      /* another table lies in that place (I9) */
     bool is_in_delta_log;    /* whose last commits may have been published after the drop */
@@ -581,8 +580,14 @@ static status find_delta_log(struct purge *purge)
     struct catalog_context context = {
         .view = purge->view, .arena = &purge->arena, .diag = purge->diag};
     struct catalog_delta_log log;
+    struct str uuid;
+    bool is_expired = false;
 
-    if (purge->job->kind != CATALOG_OBJECT_TABLE || purge->table != 0)
+    if (purge->job->kind != CATALOG_OBJECT_TABLE)
+        return OK;
+    /* Expired snapshots may outlive their table. They have a copy of its header, but no log. */
+    TRY(catalog_files_owner(&context, purge->job, &uuid, &is_expired));
+    if (is_expired)
         return OK;
     TRY(catalog_delta_get(&context, purge->job->warehouse, purge->job->object_id, &log));
     if (log.mode == DELTA_BY_PATH || log.state.version < 0)
@@ -627,13 +632,14 @@ static status read_job(struct purge *purge)
 /* Finds out, before the first file is deleted, whether that is allowed. */
 static status look_around(struct purge *purge, const char **out_why_not)
 {
+    uint64_t ignored = 0;
     struct kv_snapshot *snapshot = NULL;
     status result = OK;
     TRY(purge->host->snapshot(purge->host, purge->diag, &snapshot));
     purge->view = &snapshot->reader;
     TRY_OUT(result, read_job(purge));
     TRY_OUT(result, referenced_tables_may_delete(purge->view, &purge->arena, purge->job,
-                                                 purge->diag, &purge->table, out_why_not));
+                                                 purge->diag, &ignored, out_why_not));
     TRY_OUT(result, find_delta_log(purge));
 out:
     purge->view = NULL;

@@ -103,7 +103,17 @@ status catalog_place_is_shared(struct catalog_context *context, const struct cat
     size_t count = 0;
     TRY(claims__overlapping(context, job->warehouse,
                             (struct claims_owner){job->object_id, job->kind}, &owners, &count));
-    *out = count > 0;
+    struct str own, uuid;
+    bool is_expired = false;
+    TRY(catalog_files_owner(context, job, &own, &is_expired));
+    *out = false;
+    for (size_t i = 0; i < count && !*out; i++) {
+        const struct catalog_drop_job other = {.warehouse = job->warehouse,
+                                               .object_id = owners[i].id};
+        if (owners[i].is_expired)
+            TRY(catalog_files_owner(context, &other, &uuid, &is_expired));
+        *out = !owners[i].is_expired || !str_eq(uuid, own);
+    }
     return OK;
 }
 
