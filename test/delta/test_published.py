@@ -233,10 +233,10 @@ def test_expired_snapshots_are_deleted_after_their_table_is_gone():
         assert lake.task("expire-snapshots", name, **{
             "older-than-ms": 2**60, "grace-ms": 3600_000})["removed-snapshots"] == 2
         drop(("ns", name))
-        until(lambda: len(waiting(name)) == 1 and is_idle(), "the table is gone")
+        until(lambda name=name: len(waiting(name)) == 1 and is_idle(), "the table is gone")
         assert files.exists(dead.file.file_path)
         lake.admin.tarn("undrop", "expire", *waiting(name), "--yes")
-        until(lambda: not waiting(name) and is_idle(), "the snapshots are gone")
+        until(lambda name=name: not waiting(name) and is_idle(), "the snapshots are gone")
         if name == "purged":
             assert not files.below(folder), files.below(folder)
         else:
