@@ -223,7 +223,7 @@ def test_expired_snapshots_are_deleted_after_their_table_is_gone():
     def is_idle():
         return not lake.admin.call("GET", "/management/v1/warehouse/lake/purges")["purges"]
 
-    for name, drop in (("purged", lake.catalog.purge_table), ("left", lake.catalog.drop_table)):
+    for name, drop in (("purged", lake.catalog.purge_table), ("unpurged", lake.catalog.drop_table)):
         table = lake.create(name, {**ON, "delta.deletedFileRetentionDuration": "interval 0 days"})
         folder = lake.folder(name)
         table.append(rows(1))
