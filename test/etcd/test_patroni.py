@@ -49,6 +49,7 @@ class Member:
 
     def sql(self, text: str) -> str:
         """The result; empty after a failure."""
+        expect(self.process.poll() is None, f"Patroni ended with status {self.process.returncode}")
         return subprocess.run([f"{self.tools}/psql", "-Atc", text, "-h", "127.0.0.1", "-p",
                                str(self.port), "-U", "postgres"], capture_output=True, text=True,
                               timeout=60, check=False).stdout.strip()
