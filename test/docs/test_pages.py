@@ -25,6 +25,7 @@ GIVEN = {
     "docs/catalog.md": "given_node",
     "docs/coordination.md": "given_node",
     "docs/cost.md": "given_shop",
+    "docs/management-api.md": "given_node",
     "docs/diagnosis.md": "given_node",
     "docs/etcd-operations.md": "given_node --node-name n1 --peers n1=127.0.0.1:8183",
     "docs/etcd-users.md": "given_node",

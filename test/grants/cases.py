@@ -256,6 +256,7 @@ CATALOG = [
 
 WAREHOUSES = [
     Case("INFO", f"GET {M}/info", "server", ""),
+    Case("INFO", f"GET {M}/openapi.yaml", "server", ""),
     Case("WAREHOUSE_LIST", f"GET {W}", "server", ""),
     Case("WAREHOUSE_LIST", "GET /api/management/v1/catalogs", "server", ""),
     Case("WAREHOUSE_CREATE", f"POST {W}", "server", "own", lambda o: {"name": o.name + "new"}),

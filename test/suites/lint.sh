@@ -79,6 +79,7 @@ for test in test/tools/*_test.py; do
 done
 one layers python3 tools/check_layers.py
 one style python3 tools/tidy.py
+one openapi python3 tools/openapi.py --check
 one format check_format
 one shell check_shell
 one python .cache/lint/bin/ruff check --quiet --output-format concise .

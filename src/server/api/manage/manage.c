@@ -39,7 +39,7 @@ static void respond(struct http_exchange *exchange)
     header.value = arena_printf(exchange->arena, "%" PRIu64, call->session);
     const struct http_response response = {
         .status_code = call->answer.size > 0 ? call->http : 204,
-        .content_type = call->answer.size > 0 ? STR("application/json") : (struct str){"", 0},
+        .content_type = call->answer.size > 0 ? call->content_type : (struct str){"", 0},
         .headers = &header,
         .header_count = header.value.data != NULL && call->session != 0 ? 1 : 0,
         .body = buf_view(&call->answer)};
@@ -261,6 +261,7 @@ bool manage_handle(struct api *api, struct http_exchange *exchange)
     call->api = api;
     call->exchange = exchange;
     call->http = 200;
+    call->content_type = STR("application/json");
     exchange->user = call;
     buf_init(&call->answer, exchange->arena, MANAGE_ANSWER_MAX);
     status parsed = manage__parse(call);

@@ -71,7 +71,8 @@ struct manage_call {
     uint64_t wait_ms; /* a change that found nothing to do is tried again for so long */
     uint32_t tries;
     uint32_t clearing; /* a warehouse whose drop waits until its dropped objects are removed */
-    struct buf answer; /* JSON */
+    struct buf answer;
+    struct str content_type; /* of the answer; JSON unless the handler changes it */
     int http;
     uint64_t session;
     struct diag diag;

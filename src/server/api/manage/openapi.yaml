@@ -1,0 +1,3021 @@
+# SPDX-License-Identifier: Apache-2.0
+# tools/openapi.py writes the rest of this file from routes.def.
+openapi: "3.0.3"
+"info":
+  "title": "tarn management API"
+  version: "1"
+  description: "Later releases may add routes, fields and values."
+  license:
+    "name": "Apache-2.0"
+servers:
+  - {"url": "/"}
+security:
+  - {"bearer": []}
+  - {}
+"tags":
+  - {"name": "The server", "description": "See docs/conditions.md."}
+  - {"name": "Warehouses", "description": "See docs/catalog.md."}
+  - {"name": "Deletion", "description": "See docs/deletion.md."}
+  - {"name": "Tables", "description": "See docs/catalog.md."}
+  - {"name": "Webhooks", "description": "See docs/events.md."}
+  - {"name": "Pipelines", "description": "See docs/streams-api.md."}
+  - {"name": "Costs", "description": "See docs/cost.md."}
+  - {"name": "Jobs", "description": "See docs/jobs.md."}
+  - {"name": "Workers", "description": "See docs/workers.md."}
+  - {"name": "Access", "description": "See docs/access-api.md."}
+  - {"name": "Polaris catalogs", "description": "See docs/catalog.md."}
+  - {"name": "Policies", "description": "See docs/jobs.md."}
+"paths":
+  "/management/v1/info":
+    "get":
+      operationId: "getInfo"
+      "tags": ["The server"]
+      summary: "Names the server and its version."
+      x-access-rule: "INFO"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Info"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/openapi.yaml":
+    "get":
+      operationId: "getOpenApi"
+      "tags": ["The server"]
+      summary: "Returns the OpenAPI document of this API."
+      x-access-rule: "INFO"
+      responses:
+        "200": {"description": "Success", "content": {"text/yaml": {"schema": {"type": "string"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/conditions":
+    "get":
+      operationId: "listConditions"
+      "tags": ["The server"]
+      summary: "Lists what the cluster cannot do at present. It needs no quorum."
+      x-access-rule: "CONDITION_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ConditionList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/admin-address":
+    "get":
+      operationId: "getAdminAddress"
+      "tags": ["The server"]
+      summary: "Says where the admin port of this node listens."
+      x-access-rule: "DEBUG_READ"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AdminAddress"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse":
+    "get":
+      operationId: "listWarehouses"
+      "tags": ["Warehouses"]
+      summary: "Lists the warehouses."
+      x-access-rule: "WAREHOUSE_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/WarehouseList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createWarehouse"
+      "tags": ["Warehouses"]
+      summary: "Creates a warehouse."
+      x-access-rule: "WAREHOUSE_CREATE"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewWarehouse"}}}
+      responses:
+        "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}":
+    "get":
+      operationId: "getWarehouse"
+      "tags": ["Warehouses"]
+      summary: "Shows a warehouse, without its secrets."
+      x-access-rule: "WAREHOUSE_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "updateWarehouse"
+      "tags": ["Warehouses"]
+      summary: "Changes the given settings of a warehouse."
+      x-access-rule: "WAREHOUSE_UPDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WarehouseSettings"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "dropWarehouse"
+      "tags": ["Warehouses"]
+      summary: "Drops an empty warehouse."
+      x-access-rule: "WAREHOUSE_DROP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "force", "in": "query", "schema": {"type": "boolean"}, "description": "True also drops a protected warehouse, and forgets its dropped tables. Their files stay."}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/storage":
+    "post":
+      operationId: "updateStorage"
+      "tags": ["Warehouses"]
+      summary: "Does the same as updateWarehouse, at Lakekeeper's path."
+      x-access-rule: "WAREHOUSE_UPDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WarehouseSettings"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/storage-credential":
+    "post":
+      operationId: "updateStorageCredential"
+      "tags": ["Warehouses"]
+      summary: "Does the same as updateWarehouse, at Lakekeeper's path."
+      x-access-rule: "WAREHOUSE_UPDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WarehouseSettings"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/delete-profile":
+    "post":
+      operationId: "updateDeleteProfile"
+      "tags": ["Warehouses"]
+      summary: "Does the same as updateWarehouse, at Lakekeeper's path."
+      x-access-rule: "WAREHOUSE_UPDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WarehouseSettings"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/validate":
+    "post":
+      operationId: "validateWarehouse"
+      "tags": ["Warehouses"]
+      summary: "Writes, reads, lists and deletes a test file in the warehouse's store."
+      x-access-rule: "WAREHOUSE_VALIDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Validation"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/storage/validate-access":
+    "post":
+      operationId: "validateStorageAccess"
+      "tags": ["Warehouses"]
+      summary: "Does the same as validateWarehouse, at Lakekeeper's path."
+      x-access-rule: "WAREHOUSE_VALIDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Validation"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/ownership":
+    "get":
+      operationId: "getOwnership"
+      "tags": ["Deletion"]
+      summary: "Says whether this cluster may delete files in the warehouse."
+      x-access-rule: "WAREHOUSE_OWNERSHIP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Ownership"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/ownership/tables":
+    "get":
+      operationId: "listTableOwnership"
+      "tags": ["Deletion"]
+      summary: "Compares each table with the metadata files in its folder."
+      x-access-rule: "WAREHOUSE_OWNERSHIP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TableOwnershipList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/take-over":
+    "post":
+      operationId: "takeOver"
+      "tags": ["Deletion"]
+      summary: "Lets this cluster delete files of the warehouse, or of imported tables."
+      x-access-rule: "WAREHOUSE_TAKE_OVER"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/TakeOver"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/deleted-tabulars":
+    "get":
+      operationId: "listDropped"
+      "tags": ["Deletion"]
+      summary: "Lists the dropped tables and views that can still be restored."
+      x-access-rule: "DROPPED_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/DroppedList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/deleted-tabulars/undrop":
+    "post":
+      operationId: "undrop"
+      "tags": ["Deletion"]
+      summary: "Restores all the given tables and views, or none."
+      x-access-rule: "OBJECT_UNDROP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/DroppedTargets"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/UndroppedList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/deleted-tabulars/expire":
+    "post":
+      operationId: "expireDropped"
+      "tags": ["Deletion"]
+      summary: "Ends the time in which the given drops can be undone."
+      x-access-rule: "DROPPED_EXPIRE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/DroppedTargets"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/files/why":
+    "post":
+      operationId: "explainFile"
+      "tags": ["Deletion"]
+      summary: "Says why a file is kept, or why it was deleted."
+      x-access-rule: "FILE_WHY"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/FileQuestion"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FileExplanation"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/files/restored":
+    "get":
+      operationId: "listRestoredPaths"
+      "tags": ["Deletion"]
+      summary: "Lists the paths that are protected against deletion."
+      x-access-rule: "FILE_WHY"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/RestoredPathList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/files/restore":
+    "post":
+      operationId: "restorePath"
+      "tags": ["Deletion"]
+      summary: "Protects a file or a folder against deletion. It cannot bring back a deleted file."
+      x-access-rule: "FILE_RESTORE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/FilePath"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/files/release":
+    "post":
+      operationId: "releasePath"
+      "tags": ["Deletion"]
+      summary: "Ends the protection of a restored path."
+      x-access-rule: "FILE_RESTORE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/FilePath"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/purges":
+    "get":
+      operationId: "listPurges"
+      "tags": ["Deletion"]
+      summary: "Shows the progress of up to 1,000 removals of dropped objects."
+      x-access-rule: "PURGE_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PurgeList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/borrowers":
+    "get":
+      operationId: "listBorrowers"
+      "tags": ["Deletion"]
+      summary: "Lists the tables that reference files of this table."
+      x-access-rule: "BORROWER_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BorrowerList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "revokeBorrower"
+      "tags": ["Deletion"]
+      summary: "Sets whether the table's files are kept for a borrower."
+      x-access-rule: "BORROWER_REVOKE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Revocation"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/protection":
+    "get":
+      operationId: "getWarehouseProtection"
+      "tags": ["Tables"]
+      summary: "Says whether the warehouse is protected against a drop."
+      x-access-rule: "WAREHOUSE_PROTECTION"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "protectWarehouse"
+      "tags": ["Tables"]
+      summary: "Sets the warehouse's protection."
+      x-access-rule: "WAREHOUSE_PROTECT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/protection":
+    "get":
+      operationId: "getNamespaceProtection"
+      "tags": ["Tables"]
+      summary: "Says whether the namespace is protected against a drop."
+      x-access-rule: "NAMESPACE_PROTECTION"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "protectNamespace"
+      "tags": ["Tables"]
+      summary: "Sets the namespace's protection."
+      x-access-rule: "NAMESPACE_PROTECT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/protection":
+    "get":
+      operationId: "getTableProtection"
+      "tags": ["Tables"]
+      summary: "Says whether the table is protected against a drop."
+      x-access-rule: "TABLE_PROTECTION"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "protectTable"
+      "tags": ["Tables"]
+      summary: "Sets the table's protection."
+      x-access-rule: "TABLE_PROTECT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/views/{view}/protection":
+    "get":
+      operationId: "getViewProtection"
+      "tags": ["Tables"]
+      summary: "Says whether the view is protected against a drop."
+      x-access-rule: "VIEW_PROTECTION"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "view", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "protectView"
+      "tags": ["Tables"]
+      summary: "Sets the view's protection."
+      x-access-rule: "VIEW_PROTECT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "view", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Protection"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/advice":
+    "get":
+      operationId: "getAdvice"
+      "tags": ["Tables"]
+      summary: "Says which maintenance the table needs."
+      x-access-rule: "TABLE_ADVICE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AdviceList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/delta-log":
+    "get":
+      operationId: "getDeltaLog"
+      "tags": ["Tables"]
+      summary: "Names the newest version of the table's Delta log."
+      x-access-rule: "TABLE_DELTA_LOG"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/DeltaLog"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/webhooks":
+    "get":
+      operationId: "listWebhooks"
+      "tags": ["Webhooks"]
+      summary: "Lists the webhooks."
+      x-access-rule: "WEBHOOK_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/WebhookList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createWebhook"
+      "tags": ["Webhooks"]
+      summary: "Creates a webhook."
+      x-access-rule: "WEBHOOK_CREATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewWebhook"}}}
+      responses:
+        "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/WebhookSecret"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/webhooks/{name}":
+    "get":
+      operationId: "getWebhook"
+      "tags": ["Webhooks"]
+      summary: "Shows a webhook and its progress."
+      x-access-rule: "WEBHOOK_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Webhook"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "deleteWebhook"
+      "tags": ["Webhooks"]
+      summary: "Deletes a webhook."
+      x-access-rule: "WEBHOOK_DELETE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/webhooks/{name}/pause":
+    "post":
+      operationId: "pauseWebhook"
+      "tags": ["Webhooks"]
+      summary: "Stops the deliveries."
+      x-access-rule: "WEBHOOK_PAUSE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/webhooks/{name}/resume":
+    "post":
+      operationId: "resumeWebhook"
+      "tags": ["Webhooks"]
+      summary: "Continues the deliveries."
+      x-access-rule: "WEBHOOK_RESUME"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines":
+    "get":
+      operationId: "listPipelines"
+      "tags": ["Pipelines"]
+      summary: "Lists the pipelines."
+      x-access-rule: "PIPELINE_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PipelineList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createPipeline"
+      "tags": ["Pipelines"]
+      summary: "Creates a pipeline, and its namespace if that is missing."
+      x-access-rule: "PIPELINE_CREATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PipelineDefinition"}}}
+      responses:
+        "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines/{name}":
+    "get":
+      operationId: "getPipeline"
+      "tags": ["Pipelines"]
+      summary: "Shows a pipeline and its progress."
+      x-access-rule: "PIPELINE_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "put":
+      operationId: "replacePipeline"
+      "tags": ["Pipelines"]
+      summary: "Replaces the definition, keeps the offsets, and starts new tasks."
+      x-access-rule: "PIPELINE_REPLACE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PipelineDefinition"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "deletePipeline"
+      "tags": ["Pipelines"]
+      summary: "Removes the pipeline and its offsets. Its tables stay."
+      x-access-rule: "PIPELINE_DELETE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines/{name}/pause":
+    "post":
+      operationId: "pausePipeline"
+      "tags": ["Pipelines"]
+      summary: "Cancels the tasks, which cannot commit from then on."
+      x-access-rule: "PIPELINE_PAUSE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines/{name}/resume":
+    "post":
+      operationId: "resumePipeline"
+      "tags": ["Pipelines"]
+      summary: "Continues a paused pipeline, or answers the question of a blocked one."
+      x-access-rule: "PIPELINE_RESUME"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: false
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Resumption"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines/{name}/rewind":
+    "post":
+      operationId: "rewindPipeline"
+      "tags": ["Pipelines"]
+      summary: "Undoes commits, together with their offsets."
+      x-access-rule: "PIPELINE_REWIND"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Rewind"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines/{name}/replay":
+    "post":
+      operationId: "replayPipeline"
+      "tags": ["Pipelines"]
+      summary: "Asks the worker to try the rejected messages again."
+      x-access-rule: "PIPELINE_REPLAY"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/pipelines/{name}/report":
+    "post":
+      operationId: "reportPipeline"
+      "tags": ["Pipelines"]
+      summary: "Takes a worker's view of the brokers, and returns its partitions."
+      x-access-rule: "PIPELINE_REPORT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PipelineReport"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PipelineAssignment"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/cost":
+    "get":
+      operationId: "getCosts"
+      "tags": ["Costs"]
+      summary: "Sums the costs, and suggests savings."
+      x-access-rule: "COST_REPORT"
+      parameters:
+        - {"name": "warehouse", "in": "query", "schema": {"type": "string"}}
+        - {"name": "table", "in": "query", "schema": {"type": "string"}, "description": "An example is shop.orders."}
+        - {"name": "in", "in": "query", "schema": {"type": "string"}, "description": "It names a namespace."}
+        - {"name": "by", "in": "query", "schema": {"type": "string"}, "description": "It is table (the default), namespace, warehouse, tenant or property:NAME."}
+        - {"name": "days", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default is 30."}
+        - {"name": "until", "in": "query", "schema": {"type": "string"}, "description": "It is the last day, such as 2027-01-31."}
+        - {"name": "unused-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A table counts as unused after this time. The default is 30 days."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "It limits the groups and savings of a report. The default is 50."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/CostReport"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/cost/focus":
+    "get":
+      operationId: "exportCosts"
+      "tags": ["Costs"]
+      summary: "Returns each charge of each day as a row of FOCUS 1.2."
+      x-access-rule: "COST_REPORT"
+      parameters:
+        - {"name": "warehouse", "in": "query", "schema": {"type": "string"}}
+        - {"name": "table", "in": "query", "schema": {"type": "string"}, "description": "An example is shop.orders."}
+        - {"name": "in", "in": "query", "schema": {"type": "string"}, "description": "It names a namespace."}
+        - {"name": "by", "in": "query", "schema": {"type": "string"}, "description": "It is table (the default), namespace, warehouse, tenant or property:NAME."}
+        - {"name": "days", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default is 30."}
+        - {"name": "until", "in": "query", "schema": {"type": "string"}, "description": "It is the last day, such as 2027-01-31."}
+        - {"name": "unused-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A table counts as unused after this time. The default is 30 days."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "It limits the groups and savings of a report. The default is 50."}
+        - {"name": "tags", "in": "query", "schema": {"type": "string"}, "description": "It names the table properties that become tags, with commas between them."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FocusPage"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/cost/focus/columns":
+    "get":
+      operationId: "getFocusColumns"
+      "tags": ["Costs"]
+      summary: "Describes the exported rows as Iceberg fields."
+      x-access-rule: "COST_PRICES"
+      parameters:
+        - {"name": "warehouse", "in": "query", "schema": {"type": "string"}}
+        - {"name": "table", "in": "query", "schema": {"type": "string"}, "description": "An example is shop.orders."}
+        - {"name": "in", "in": "query", "schema": {"type": "string"}, "description": "It names a namespace."}
+        - {"name": "by", "in": "query", "schema": {"type": "string"}, "description": "It is table (the default), namespace, warehouse, tenant or property:NAME."}
+        - {"name": "days", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default is 30."}
+        - {"name": "until", "in": "query", "schema": {"type": "string"}, "description": "It is the last day, such as 2027-01-31."}
+        - {"name": "unused-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A table counts as unused after this time. The default is 30 days."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "It limits the groups and savings of a report. The default is 50."}
+        - {"name": "tags", "in": "query", "schema": {"type": "string"}, "description": "It names the table properties that become tags, with commas between them."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FocusColumns"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/cost/prices":
+    "get":
+      operationId: "getPrices"
+      "tags": ["Costs"]
+      summary: "Shows the price sheet."
+      x-access-rule: "COST_PRICES"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PriceSheet"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "put":
+      operationId: "setPrices"
+      "tags": ["Costs"]
+      summary: "Replaces the price sheet."
+      x-access-rule: "COST_PRICES_SET"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PriceSheet"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "resetPrices"
+      "tags": ["Costs"]
+      summary: "Returns to the built-in prices."
+      x-access-rule: "COST_PRICES_SET"
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/jobs":
+    "get":
+      operationId: "listJobs"
+      "tags": ["Jobs"]
+      summary: "Lists the jobs."
+      x-access-rule: "JOB_LIST"
+      parameters:
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/JobList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "defineJob"
+      "tags": ["Jobs"]
+      summary: "Creates a job, or replaces the job of that name."
+      x-access-rule: "JOB_DEFINE"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/JobDefinition"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Job"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/jobs/{name}":
+    "get":
+      operationId: "getJob"
+      "tags": ["Jobs"]
+      summary: "Shows a job."
+      x-access-rule: "JOB_SHOW"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Job"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "dropJob"
+      "tags": ["Jobs"]
+      summary: "Drops a job."
+      x-access-rule: "JOB_DROP"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/jobs/{name}/run":
+    "post":
+      operationId: "runJob"
+      "tags": ["Jobs"]
+      summary: "Creates a task of the job now."
+      x-access-rule: "JOB_RUN"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Task"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/jobs/{name}/pause":
+    "post":
+      operationId: "pauseJob"
+      "tags": ["Jobs"]
+      summary: "Stops the job from creating tasks."
+      x-access-rule: "JOB_PAUSE"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Job"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/jobs/{name}/resume":
+    "post":
+      operationId: "resumeJob"
+      "tags": ["Jobs"]
+      summary: "Lets the job create tasks again."
+      x-access-rule: "JOB_RESUME"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Job"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks":
+    "get":
+      operationId: "listTasks"
+      "tags": ["Jobs"]
+      summary: "Lists the tasks, the oldest one first."
+      x-access-rule: "TASK_LIST"
+      parameters:
+        - {"name": "job", "in": "query", "schema": {"type": "string"}, "description": "It limits the list to the tasks of this job."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TaskList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "submitTask"
+      "tags": ["Jobs"]
+      summary: "Creates one task, or all tasks of a batch."
+      x-access-rule: "TASK_SUBMIT"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/Work"}, {"$ref": "#/components/schemas/TaskBatch"}]}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/Task"}, {"$ref": "#/components/schemas/TaskList"}]}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}":
+    "get":
+      operationId: "getTask"
+      "tags": ["Jobs"]
+      summary: "Shows a task."
+      x-access-rule: "TASK_SHOW"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Task"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "forgetTask"
+      "tags": ["Jobs"]
+      summary: "Removes a task that has ended."
+      x-access-rule: "TASK_FORGET"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/logs":
+    "get":
+      operationId: "getTaskLog"
+      "tags": ["Jobs"]
+      summary: "Returns the log of a task."
+      x-access-rule: "TASK_LOGS"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TaskLog"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "appendTaskLog"
+      "tags": ["Workers"]
+      summary: "Adds lines to the log of a task."
+      x-access-rule: "TASK_LOG"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/FencedLines"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/cancel":
+    "post":
+      operationId: "cancelTask"
+      "tags": ["Jobs"]
+      summary: "Cancels a task."
+      x-access-rule: "TASK_CANCEL"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Task"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/retry":
+    "post":
+      operationId: "retryTask"
+      "tags": ["Jobs"]
+      summary: "Starts a parked or cancelled task again."
+      x-access-rule: "TASK_RETRY"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Task"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/workers":
+    "get":
+      operationId: "listWorkers"
+      "tags": ["Workers"]
+      summary: "Lists the workers."
+      x-access-rule: "WORKER_LIST"
+      parameters:
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/WorkerList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "registerWorker"
+      "tags": ["Workers"]
+      summary: "Registers a worker, and starts its session."
+      x-access-rule: "WORKER_REGISTER"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewWorker"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Worker"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/workers/{name}/heartbeat":
+    "post":
+      operationId: "sendHeartbeat"
+      "tags": ["Workers"]
+      summary: "Renews the lease, and lists the tasks that the worker still holds."
+      x-access-rule: "WORKER_HEARTBEAT"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Heartbeat"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TaskList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/workers/{name}/claim":
+    "post":
+      operationId: "claimTasks"
+      "tags": ["Workers"]
+      summary: "Gives tasks to the worker."
+      x-access-rule: "WORKER_CLAIM"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Claim"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TaskList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/checkpoint":
+    "post":
+      operationId: "checkpointTask"
+      "tags": ["Workers"]
+      summary: "Saves a task's progress, or the point where its next attempt continues."
+      x-access-rule: "TASK_CHECKPOINT"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Checkpoint"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/complete":
+    "post":
+      operationId: "completeTask"
+      "tags": ["Workers"]
+      summary: "Ends a task with its result."
+      x-access-rule: "TASK_COMPLETE"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Completion"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/fail":
+    "post":
+      operationId: "failTask"
+      "tags": ["Workers"]
+      summary: "Ends an attempt with an error."
+      x-access-rule: "TASK_FAIL"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Failure"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/sources":
+    "post":
+      operationId: "listSources"
+      "tags": ["Workers"]
+      summary: "Lists what a task of the kind find-unneeded-files must read."
+      x-access-rule: "TASK_SOURCES"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/SourcesRequest"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/SourceList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/unneeded":
+    "post":
+      operationId: "reportUnneeded"
+      "tags": ["Workers"]
+      summary: "Reports files that the leader may delete."
+      x-access-rule: "TASK_UNNEEDED"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/UnneededFiles"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Receipt"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/pools/{name}":
+    "post":
+      operationId: "sizePool"
+      "tags": ["Workers"]
+      summary: "Sets the capacity of a pool."
+      x-access-rule: "POOL_SIZE"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PoolSize"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tenants/{name}":
+    "post":
+      operationId: "weighTenant"
+      "tags": ["Workers"]
+      summary: "Sets a tenant's share of a queue."
+      x-access-rule: "TENANT_WEIGH"
+      parameters:
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/TenantWeight"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access":
+    "get":
+      operationId: "getAccessStatus"
+      "tags": ["Access"]
+      summary: "Says whether access control is on."
+      x-access-rule: "ACCESS_STATUS"
+      security: []
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AccessStatus"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "switchAccess"
+      "tags": ["Access"]
+      summary: "Turns access control on or off."
+      x-access-rule: "ACCESS_SWITCH"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/AccessSwitch"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AccessStatus"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/init":
+    "post":
+      operationId: "initAccess"
+      "tags": ["Access"]
+      summary: "Creates an administrator. The bearer token comes from the node's data folder."
+      x-access-rule: "ACCESS_INIT"
+      requestBody:
+        required: false
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/FirstAdministrator"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/login":
+    "get":
+      operationId: "listIssuers"
+      "tags": ["Access"]
+      summary: "Lists the identity providers at which people can log in."
+      x-access-rule: "ACCESS_LOGIN"
+      security: []
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/IssuerList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/whoami":
+    "get":
+      operationId: "whoAmI"
+      "tags": ["Access"]
+      summary: "Says who the caller is."
+      x-access-rule: "ACCESS_WHOAMI"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Caller"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/tokens":
+    "get":
+      operationId: "listTokens"
+      "tags": ["Access"]
+      summary: "Lists the tokens, without their secrets."
+      x-access-rule: "TOKEN_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TokenList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createToken"
+      "tags": ["Access"]
+      summary: "Creates a token for a user."
+      x-access-rule: "TOKEN_CREATE"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewToken"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/tokens/{id}":
+    delete:
+      operationId: "revokeToken"
+      "tags": ["Access"]
+      summary: "Revokes the token with this id."
+      x-access-rule: "TOKEN_REVOKE"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/tenants":
+    "get":
+      operationId: "listTenants"
+      "tags": ["Access"]
+      summary: "Lists the tenants."
+      x-access-rule: "TENANT_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TenantList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/roles":
+    "get":
+      operationId: "listRoles"
+      "tags": ["Access"]
+      summary: "Lists the roles and their members."
+      x-access-rule: "ROLE_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/RoleList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/changes":
+    "post":
+      operationId: "changeAccess"
+      "tags": ["Access"]
+      summary: "Makes all the given changes of grants, roles and tenants, or none."
+      x-access-rule: "ACCESS_CHANGE"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/AccessChanges"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ChangeCount"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/grants":
+    "post":
+      operationId: "listGrants"
+      "tags": ["Access"]
+      summary: "Lists grants and forbids."
+      x-access-rule: "ACCESS_LIST"
+      requestBody:
+        required: false
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/GrantQuery"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GrantList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/explain":
+    "post":
+      operationId: "explainAccess"
+      "tags": ["Access"]
+      summary: "Says whether a subject has a privilege, and why."
+      x-access-rule: "ACCESS_EXPLAIN"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/AccessQuestion"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AccessExplanation"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/who-can":
+    "post":
+      operationId: "whoCan"
+      "tags": ["Access"]
+      summary: "Lists the statements that decide about a privilege on an object."
+      x-access-rule: "ACCESS_WHO_CAN"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PrivilegeOnObject"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GrantList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/audit":
+    "get":
+      operationId: "readAudit"
+      "tags": ["Access"]
+      summary: "Returns records of the audit log."
+      x-access-rule: "AUDIT_READ"
+      parameters:
+        - {"name": "after", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "Pass the sequence of the last record that you have."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AuditPage"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/api/management/v1/catalogs":
+    "get":
+      operationId: "listCatalogs"
+      "tags": ["Polaris catalogs"]
+      summary: "Lists the warehouses in Apache Polaris's format."
+      x-access-rule: "WAREHOUSE_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/CatalogList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createCatalog"
+      "tags": ["Polaris catalogs"]
+      summary: "Creates a warehouse with the plain layout."
+      x-access-rule: "WAREHOUSE_CREATE"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewCatalog"}}}
+      responses:
+        "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Catalog"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/api/management/v1/catalogs/{warehouse}":
+    "get":
+      operationId: "getCatalog"
+      "tags": ["Polaris catalogs"]
+      summary: "Shows a warehouse in Polaris's format."
+      x-access-rule: "WAREHOUSE_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Catalog"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "dropCatalog"
+      "tags": ["Polaris catalogs"]
+      summary: "Drops an empty warehouse."
+      x-access-rule: "WAREHOUSE_DROP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "force", "in": "query", "schema": {"type": "boolean"}, "description": "True also drops a protected warehouse, and forgets its dropped tables. Their files stay."}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/polaris/v1/{warehouse}/namespaces/{namespace}/policies":
+    "get":
+      operationId: "listPolicies"
+      "tags": ["Policies"]
+      summary: "Lists the policies of a namespace."
+      x-access-rule: "POLICY_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "policyType", "in": "query", "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyNames"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createPolicy"
+      "tags": ["Policies"]
+      summary: "Creates a policy."
+      x-access-rule: "POLICY_CREATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewPolicy"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyAnswer"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/polaris/v1/{warehouse}/namespaces/{namespace}/policies/{name}":
+    "get":
+      operationId: "getPolicy"
+      "tags": ["Policies"]
+      summary: "Shows a policy."
+      x-access-rule: "POLICY_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyAnswer"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "put":
+      operationId: "updatePolicy"
+      "tags": ["Policies"]
+      summary: "Changes a policy, if it still has the given version."
+      x-access-rule: "POLICY_UPDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyUpdate"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyAnswer"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "dropPolicy"
+      "tags": ["Policies"]
+      summary: "Drops a policy."
+      x-access-rule: "POLICY_DROP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+        - {"name": "detach-all", "in": "query", "schema": {"type": "boolean"}, "description": "True also drops a policy that is attached."}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/polaris/v1/{warehouse}/namespaces/{namespace}/policies/{name}/mappings":
+    "put":
+      operationId: "attachPolicy"
+      "tags": ["Policies"]
+      summary: "Attaches a policy to a target."
+      x-access-rule: "POLICY_ATTACH"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyMapping"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "detachPolicy"
+      "tags": ["Policies"]
+      summary: "Detaches a policy from a target."
+      x-access-rule: "POLICY_DETACH"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyMapping"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/polaris/v1/{warehouse}/applicable-policies":
+    "get":
+      operationId: "listApplicablePolicies"
+      "tags": ["Policies"]
+      summary: "Lists the policies that apply to a target."
+      x-access-rule: "POLICY_APPLICABLE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "query", "schema": {"type": "string"}}
+        - {"name": "target-name", "in": "query", "schema": {"type": "string"}, "description": "It names a table in the namespace."}
+        - {"name": "policyType", "in": "query", "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ApplicablePolicyList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+components:
+  securitySchemes:
+    bearer:
+      "type": "http"
+      scheme: "bearer"
+  responses:
+    "Error":
+      description: "Failure"
+      content:
+        "application/json": {"schema": {"$ref": "#/components/schemas/ErrorAnswer"}}
+  schemas:
+    AccessChange:
+      "type": "object"
+      description: "One change; docs/access-api.md says which fields each action needs."
+      required: ["action"]
+      properties:
+        action: {"type": "string", "x-extensible-enum": ["grant", "forbid", "revoke", "unforbid", "revoke-all", "create-role", "drop-role", "add-member", "remove-member", "set-managed", "create-tenant", "drop-tenant", "set-tenant"], "description": "Known values are grant, forbid, revoke, unforbid, revoke-all, create-role, drop-role, add-member, remove-member, set-managed, create-tenant, drop-tenant, set-tenant."}
+        subject: {"type": "string"}
+        "role": {"type": "string"}
+        tenant: {"type": "string"}
+        privileges: {"type": "array", "items": {"type": "string"}}
+        "on": {"$ref": "#/components/schemas/AccessObject"}
+        grant-option: {"type": "boolean"}
+        managed: {"type": "boolean"}
+        condition: {"$ref": "#/components/schemas/GrantCondition"}
+    AccessChanges:
+      "type": "object"
+      description: "Changes that are made in one log entry."
+      required: ["changes"]
+      properties:
+        changes: {"type": "array", "items": {"$ref": "#/components/schemas/AccessChange"}, "description": "Give at most 10,000 changes, and at most 100 of drop-role and revoke-all."}
+        dry-run: {"type": "boolean"}
+        as-written: {"type": "boolean", "description": "True accepts subjects that look like mistakes; see docs/identity.md."}
+    AccessExplanation:
+      "type": "object"
+      description: "A decision, with the statements that led to it."
+      required: ["allowed", "reason", "grants"]
+      properties:
+        allowed: {"type": "boolean"}
+        reason: {"type": "string"}
+        grants: {"type": "array", "items": {"$ref": "#/components/schemas/Statement"}}
+    AccessObject:
+      "type": "object"
+      description: "Something on which privileges are granted."
+      required: ["type"]
+      properties:
+        "type": {"type": "string", "x-extensible-enum": ["server", "tenant", "warehouse", "namespace", "table", "view", "keys", "key", "range"], "description": "Known values are server, tenant, warehouse, namespace, table, view, keys, key, range."}
+        warehouse: {"type": "string"}
+        "name": {"type": "string"}
+        prefix: {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+    AccessQuestion:
+      "type": "object"
+      description: "A question about the caller, or about another subject."
+      required: ["privilege", "on"]
+      properties:
+        privilege: {"type": "string"}
+        "on": {"$ref": "#/components/schemas/AccessObject"}
+        subject: {"type": "string"}
+        address: {"type": "string"}
+        groups: {"type": "array", "items": {"type": "string"}}
+    AccessStatus:
+      "type": "object"
+      description: "The state of access control."
+      required: ["enabled", "initialized"]
+      properties:
+        enabled: {"type": "boolean"}
+        initialized: {"type": "boolean", "description": "It is true once an administrator exists."}
+    AccessSwitch:
+      "type": "object"
+      description: "Whether access control is on."
+      required: ["enabled"]
+      properties:
+        enabled: {"type": "boolean"}
+    AdminAddress:
+      "type": "object"
+      description: "The admin port, as it is configured."
+      required: ["host", "port"]
+      properties:
+        "host": {"type": "string"}
+        "port": {"type": "integer", "format": "int64"}
+    Advice:
+      "type": "object"
+      description: "Whether one kind of maintenance is due, and what it is worth."
+      required: ["kind", "why", "due", "fewer-files", "work-bytes"]
+      properties:
+        "kind": {"type": "string"}
+        "why": {"type": "string"}
+        "due": {"type": "boolean"}
+        policy: {"type": "string"}
+        fewer-files: {"type": "integer", "format": "int64"}
+        work-bytes: {"type": "integer", "format": "int64"}
+        "saves": {"$ref": "#/components/schemas/AdviceSaving"}
+        "costs": {"$ref": "#/components/schemas/AdviceCost"}
+        reads-in-30-days: {"type": "integer", "format": "int64"}
+        paid-after-scans: {"type": "integer", "format": "int64"}
+    AdviceCost:
+      "type": "object"
+      description: "What a compaction costs. Money is in the given currency."
+      required: ["bytes", "cpu-seconds"]
+      properties:
+        "bytes": {"type": "integer", "format": "int64"}
+        cpu-seconds: {"type": "integer", "format": "int64"}
+        dollars: {"type": "number", "format": "double"}
+        old-files: {"type": "number", "format": "double"}
+        old-files-days: {"type": "number", "format": "double"}
+        old-files-a-month: {"type": "number", "format": "double"}
+        currency: {"type": "string"}
+    AdviceList:
+      "type": "object"
+      description: "The advice for each kind of maintenance."
+      required: ["enabled", "advice"]
+      properties:
+        enabled: {"type": "boolean", "description": "It is false if automatic maintenance is off for the table."}
+        advice: {"type": "array", "items": {"$ref": "#/components/schemas/Advice"}}
+    AdviceSaving:
+      "type": "object"
+      description: "What a compaction saves. Money is given only for a cloud's own store."
+      required: ["requests-per-scan"]
+      properties:
+        requests-per-scan: {"type": "integer", "format": "int64"}
+        dollars-per-scan: {"type": "number", "format": "double"}
+    ApplicablePolicy:
+      "type": "object"
+      description: "A policy, and where it comes from."
+      required: ["name", "policy-type", "inheritable", "version", "inherited", "namespace"]
+      properties:
+        "name": {"type": "string"}
+        policy-type: {"type": "string"}
+        inheritable: {"type": "boolean"}
+        version: {"type": "integer", "format": "int64"}
+        description: {"type": "string"}
+        content: {"type": "string", "description": "It is a JSON document in a string."}
+        inherited: {"type": "boolean"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "owner": {"type": "string"}
+    ApplicablePolicyList:
+      "type": "object"
+      description: "The policies that apply to a target."
+      required: ["applicable-policies"]
+      properties:
+        applicable-policies: {"type": "array", "items": {"$ref": "#/components/schemas/ApplicablePolicy"}}
+    AssignedPartition:
+      "type": "object"
+      description: "A partition of the reporting task."
+      required: ["topic", "partition"]
+      properties:
+        "topic": {"type": "string"}
+        partition: {"type": "integer", "format": "int64"}
+        "next": {"type": "integer", "format": "int64"}
+        position: {"type": "string", "description": "Pulsar's positions are LEDGER:ENTRY."}
+        "mark": {"type": "string"}
+        timestamp-ms: {"type": "integer", "format": "int64"}
+        caught-up-ms: {"type": "integer", "format": "int64"}
+        rejects-before: {"type": "integer", "format": "int64"}
+    AuditPage:
+      "type": "object"
+      description: "A part of the audit log."
+      required: ["first", "last", "records"]
+      properties:
+        "first": {"type": "integer", "format": "int64", "description": "The log keeps the records between these two sequence numbers."}
+        "last": {"type": "integer", "format": "int64", "description": "The log keeps the records between these two sequence numbers."}
+        records: {"type": "array", "items": {"$ref": "#/components/schemas/AuditRecord"}}
+    AuditRecord:
+      "type": "object"
+      description: "A change or a refusal; docs/audit.md explains the fields."
+      required: ["sequence", "index", "time", "operation", "previous", "hash", "outcome"]
+      properties:
+        sequence: {"type": "integer", "format": "int64"}
+        "index": {"type": "integer", "format": "int64"}
+        "time": {"type": "string"}
+        operation: {"type": "string"}
+        previous: {"type": "string"}
+        "hash": {"type": "string"}
+        outcome: {"type": "string", "x-extensible-enum": ["ok", "denied"], "description": "Known values are ok, denied."}
+        "user": {"type": "string"}
+        "proof": {"type": "string"}
+        "token": {"type": "string"}
+        address: {"type": "string"}
+        request: {"type": "string"}
+        effect: {"type": "string"}
+        "owner": {"type": "string"}
+        detail: {"type": "string"}
+        reason: {"type": "string"}
+        objects: {"type": "array", "items": {"$ref": "#/components/schemas/AccessObject"}}
+        changes: {}
+    Borrower:
+      "type": "object"
+      description: "A table that references files of another table."
+      required: ["id", "revoked", "format"]
+      properties:
+        "id": {"type": "string"}
+        revoked: {"type": "boolean", "description": "True allows deletions that can damage the borrower."}
+        format: {"type": "string", "x-extensible-enum": ["iceberg", "hive"], "description": "Known values are iceberg, hive."}
+        "table": {"type": "string", "description": "Only an owner of the borrower's warehouse sees the name."}
+    BorrowerList:
+      "type": "object"
+      description: "The borrowers of a table."
+      required: ["borrowers"]
+      properties:
+        borrowers: {"type": "array", "items": {"$ref": "#/components/schemas/Borrower"}}
+    Caller:
+      "type": "object"
+      description: "The identity of a request."
+      required: ["user", "proof", "subjects"]
+      properties:
+        "user": {"type": "string", "nullable": true, "description": "It is null for a client without credentials while access control is off."}
+        "proof": {"type": "string", "description": "It is token, oidc, certificate, worker or none."}
+        subjects: {"type": "array", "items": {"type": "string"}}
+        expires: {"type": "string"}
+        unknown-groups: {"type": "string", "description": "It says why the user's groups are unknown."}
+    Catalog:
+      "type": "object"
+      description: "A warehouse in Polaris's format."
+      required: ["name", "properties"]
+      properties:
+        "name": {"type": "string"}
+        "type": {"type": "string", "description": "It must be INTERNAL."}
+        properties: {"type": "object", "additionalProperties": {"type": "string"}, "description": "tarn needs default-base-location, and ignores other keys."}
+        storageConfigInfo: {"$ref": "#/components/schemas/CatalogStorage"}
+    CatalogList:
+      "type": "object"
+      description: "The warehouses that the caller sees."
+      required: ["catalogs"]
+      properties:
+        catalogs: {"type": "array", "items": {"$ref": "#/components/schemas/Catalog"}}
+    CatalogStorage:
+      "type": "object"
+      description: "A storage profile in Polaris's format."
+      properties:
+        storageType: {"type": "string", "description": "It follows from the location, so a request's value is ignored."}
+        allowedLocations: {"type": "array", "items": {"type": "string"}, "description": "Tables always lie below the base location, so a request's value is ignored."}
+        region: {"type": "string"}
+        endpoint: {"type": "string"}
+        roleArn: {"type": "string"}
+        externalId: {"type": "string"}
+        stsEndpoint: {"type": "string"}
+        pathStyleAccess: {"type": "boolean"}
+    ChangeCount:
+      "type": "object"
+      description: "How many changes had an effect."
+      required: ["changed"]
+      properties:
+        changed: {"type": "integer", "format": "int64"}
+    Checkpoint:
+      "type": "object"
+      description: "How far a task has come."
+      required: ["fence"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        checkpoint: {}
+        progress: {}
+    "Claim":
+      "type": "object"
+      description: "A worker's request for tasks."
+      required: ["session"]
+      properties:
+        session: {"type": "integer", "format": "int64"}
+        "max": {"type": "integer", "format": "int64", "description": "The default is 1."}
+        wait-ms: {"type": "integer", "format": "int64", "description": "The request waits this long for a task, but at most 10 seconds."}
+        "done": {"type": "array", "items": {"$ref": "#/components/schemas/DoneTask"}, "description": "These tasks are completed first."}
+    ClassPrices:
+      "type": "object"
+      description: "The prices of one storage class."
+      required: ["gib-month", "read-gib", "move-1000", "least-bytes", "least-days"]
+      properties:
+        gib-month: {"type": "number", "format": "double"}
+        read-gib: {"type": "number", "format": "double"}
+        move-1000: {"type": "number", "format": "double"}
+        least-bytes: {"type": "number", "format": "double"}
+        least-days: {"type": "number", "format": "double"}
+    Completion:
+      "type": "object"
+      description: "The successful end of a task."
+      required: ["fence"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        "log": {"$ref": "#/components/schemas/Lines"}
+        "usage": {"type": "string", "description": "tarn's own worker reports its CPU time and requests here."}
+        result: {}
+    Condition:
+      "type": "object"
+      description: "Something that the cluster cannot do at present."
+      required: ["fault", "node", "subject", "summary", "severity", "advice", "evidence", "page"]
+      properties:
+        "fault": {"type": "string", "description": "It names the kind of condition."}
+        "node": {"type": "string"}
+        subject: {"type": "string"}
+        summary: {"type": "string"}
+        severity: {"type": "string"}
+        advice: {"type": "string"}
+        evidence: {"type": "array", "items": {"type": "string"}}
+        "since": {"type": "string", "nullable": true, "description": "Times are RFC 3339 in UTC."}
+        "until": {"type": "string", "nullable": true, "description": "Times are RFC 3339 in UTC."}
+        symptom-of: {"type": "integer", "format": "int64", "description": "It is the index of the condition that causes this one."}
+        "page": {"type": "string", "description": "It names the page of the manual that explains the condition."}
+    ConditionList:
+      "type": "object"
+      description: "The conditions that concern the caller."
+      required: ["conditions", "complete"]
+      properties:
+        conditions: {"type": "array", "items": {"$ref": "#/components/schemas/Condition"}}
+        complete: {"type": "boolean", "description": "It is false if the caller may not see all conditions."}
+    CostDay:
+      "type": "object"
+      description: "The costs of one day."
+      required: ["day", "time-ms", "bytes", "cost", "storage"]
+      properties:
+        "day": {"type": "string"}
+        time-ms: {"type": "integer", "format": "int64"}
+        "bytes": {"type": "integer", "format": "int64"}
+        "cost": {"type": "number", "format": "double"}
+        storage: {"type": "number", "format": "double"}
+    CostGroup:
+      "type": "object"
+      description: "The costs of a table, or of another group."
+      required: ["name", "bytes", "holders", "classes", "cost", "storage", "work", "reads", "nodes", "storage-a-month", "saved-a-month", "basis", "tables", "tables-not-measured", "cpu-ms", "gpu-ms", "store-reads", "store-writes", "loads", "scans", "scanned-bytes", "deleted-bytes", "moved-bytes", "reads-a-month"]
+      properties:
+        "name": {"type": "string"}
+        warehouse: {"type": "string"}
+        "type": {"type": "string"}
+        "bytes": {"type": "integer", "format": "int64", "description": "It is the size on the last day."}
+        holders: {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}, "description": "It divides the bytes into live, branches-and-tags, history, metadata, dropped and orphans."}
+        classes: {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}, "description": "It divides the bytes by storage class."}
+        "cost": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        storage: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "work": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "reads": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "nodes": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        storage-a-month: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        saved-a-month: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "basis": {"type": "object", "additionalProperties": {"type": "string"}, "description": "It marks each part of the cost as measured, estimate or lower-bound."}
+        tables: {"type": "integer", "format": "int64"}
+        tables-not-measured: {"type": "integer", "format": "int64"}
+        cpu-ms: {"type": "integer", "format": "int64"}
+        gpu-ms: {"type": "integer", "format": "int64"}
+        store-reads: {"type": "integer", "format": "int64"}
+        store-writes: {"type": "integer", "format": "int64"}
+        "loads": {"type": "integer", "format": "int64"}
+        "scans": {"type": "integer", "format": "int64"}
+        scanned-bytes: {"type": "integer", "format": "int64"}
+        deleted-bytes: {"type": "integer", "format": "int64"}
+        moved-bytes: {"type": "integer", "format": "int64"}
+        reads-a-month: {"type": "number", "format": "double", "description": "It says how often the live bytes are scanned in a month."}
+    CostReport:
+      "type": "object"
+      description: "The same report as `tarn cost report -o json` prints."
+      required: ["currency", "prices-of", "from", "until", "total", "groups", "days", "savings", "savings-count", "savings-a-month"]
+      properties:
+        currency: {"type": "string"}
+        prices-of: {"type": "string"}
+        "from": {"type": "string"}
+        "until": {"type": "string"}
+        "total": {"$ref": "#/components/schemas/CostSums"}
+        groups: {"type": "array", "items": {"$ref": "#/components/schemas/CostGroup"}}
+        others: {"$ref": "#/components/schemas/CostRest"}
+        "days": {"type": "array", "items": {"$ref": "#/components/schemas/CostDay"}}
+        savings: {"type": "array", "items": {"$ref": "#/components/schemas/Saving"}}
+        savings-count: {"type": "integer", "format": "int64"}
+        savings-a-month: {"type": "number", "format": "double"}
+        purge-frees-bytes: {"type": "integer", "format": "int64", "description": "Only a report on one table has it."}
+        purge-saves-a-month: {"type": "number", "format": "double", "description": "Only a report on one table has it."}
+    CostRest:
+      "type": "object"
+      description: "The costs of the groups beyond pageSize."
+      required: ["groups", "bytes", "holders", "classes", "cost", "storage", "work", "reads", "nodes", "storage-a-month", "saved-a-month", "basis", "tables", "tables-not-measured", "cpu-ms", "gpu-ms", "store-reads", "store-writes", "loads", "scans", "scanned-bytes", "deleted-bytes", "moved-bytes", "reads-a-month"]
+      properties:
+        groups: {"type": "integer", "format": "int64"}
+        "bytes": {"type": "integer", "format": "int64", "description": "It is the size on the last day."}
+        holders: {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}, "description": "It divides the bytes into live, branches-and-tags, history, metadata, dropped and orphans."}
+        classes: {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}, "description": "It divides the bytes by storage class."}
+        "cost": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        storage: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "work": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "reads": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "nodes": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        storage-a-month: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        saved-a-month: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "basis": {"type": "object", "additionalProperties": {"type": "string"}, "description": "It marks each part of the cost as measured, estimate or lower-bound."}
+        tables: {"type": "integer", "format": "int64"}
+        tables-not-measured: {"type": "integer", "format": "int64"}
+        cpu-ms: {"type": "integer", "format": "int64"}
+        gpu-ms: {"type": "integer", "format": "int64"}
+        store-reads: {"type": "integer", "format": "int64"}
+        store-writes: {"type": "integer", "format": "int64"}
+        "loads": {"type": "integer", "format": "int64"}
+        "scans": {"type": "integer", "format": "int64"}
+        scanned-bytes: {"type": "integer", "format": "int64"}
+        deleted-bytes: {"type": "integer", "format": "int64"}
+        moved-bytes: {"type": "integer", "format": "int64"}
+        reads-a-month: {"type": "number", "format": "double", "description": "It says how often the live bytes are scanned in a month."}
+    CostSums:
+      "type": "object"
+      description: "Use and money over the days of a report."
+      required: ["bytes", "holders", "classes", "cost", "storage", "work", "reads", "nodes", "storage-a-month", "saved-a-month", "basis", "tables", "tables-not-measured", "cpu-ms", "gpu-ms", "store-reads", "store-writes", "loads", "scans", "scanned-bytes", "deleted-bytes", "moved-bytes", "reads-a-month"]
+      properties:
+        "bytes": {"type": "integer", "format": "int64", "description": "It is the size on the last day."}
+        holders: {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}, "description": "It divides the bytes into live, branches-and-tags, history, metadata, dropped and orphans."}
+        classes: {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}, "description": "It divides the bytes by storage class."}
+        "cost": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        storage: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "work": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "reads": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "nodes": {"type": "number", "format": "double", "description": "It is an amount of money."}
+        storage-a-month: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        saved-a-month: {"type": "number", "format": "double", "description": "It is an amount of money."}
+        "basis": {"type": "object", "additionalProperties": {"type": "string"}, "description": "It marks each part of the cost as measured, estimate or lower-bound."}
+        tables: {"type": "integer", "format": "int64"}
+        tables-not-measured: {"type": "integer", "format": "int64"}
+        cpu-ms: {"type": "integer", "format": "int64"}
+        gpu-ms: {"type": "integer", "format": "int64"}
+        store-reads: {"type": "integer", "format": "int64"}
+        store-writes: {"type": "integer", "format": "int64"}
+        "loads": {"type": "integer", "format": "int64"}
+        "scans": {"type": "integer", "format": "int64"}
+        scanned-bytes: {"type": "integer", "format": "int64"}
+        deleted-bytes: {"type": "integer", "format": "int64"}
+        moved-bytes: {"type": "integer", "format": "int64"}
+        reads-a-month: {"type": "number", "format": "double", "description": "It says how often the live bytes are scanned in a month."}
+    DeleteProfile:
+      "type": "object"
+      description: "Whether dropped tables and views can be restored."
+      required: ["type"]
+      properties:
+        "type": {"type": "string", "x-extensible-enum": ["soft", "hard"], "description": "Known values are soft, hard."}
+        expiration-seconds: {"type": "integer", "format": "int64", "description": "A soft profile needs it. A drop can be undone for this long."}
+    Deletion:
+      "type": "object"
+      description: "A decision to delete files."
+      required: ["reason"]
+      properties:
+        reason: {"type": "string", "x-extensible-enum": ["purge", "expiry", "orphan", "old-metadata", "delta-log", "hive-drop", "hive-rename"], "description": "Known values are purge, expiry, orphan, old-metadata, delta-log, hive-drop, hive-rename."}
+        "table": {"type": "string"}
+        "by": {"type": "string"}
+        "task": {"type": "integer", "format": "int64"}
+        decided-ms: {"type": "integer", "format": "int64"}
+        due-ms: {"type": "integer", "format": "int64"}
+        deleted-ms: {"type": "integer", "format": "int64"}
+    DeltaLog:
+      "type": "object"
+      description: "How far a Delta log reaches."
+      required: ["table-uuid", "version", "snapshot-id", "written-version"]
+      properties:
+        table-uuid: {"type": "string"}
+        version: {"type": "integer", "format": "int64"}
+        snapshot-id: {"type": "integer", "format": "int64"}
+        written-version: {"type": "integer", "format": "int64", "description": "All commits up to this version are in the store."}
+    DoneTask:
+      "type": "object"
+      description: "A task that a worker has done."
+      required: ["id", "fence"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        result: {}
+    Dropped:
+      "type": "object"
+      description: "A dropped table or view."
+      required: ["id", "warehouse-id", "type", "namespace", "name", "deleted-at", "expiration-date", "purge", "expired-snapshots"]
+      properties:
+        "id": {"type": "string"}
+        warehouse-id: {"type": "string"}
+        "type": {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
+        "name": {"type": "string"}
+        deleted-at: {"type": "string", "description": "Times are RFC 3339 in UTC."}
+        expiration-date: {"type": "string", "description": "Times are RFC 3339 in UTC."}
+        "purge": {"type": "boolean", "description": "It is true if the files will be deleted."}
+        expired-snapshots: {"type": "boolean", "description": "It is true if the entry stands for expired snapshots, and not for the table."}
+    DroppedList:
+      "type": "object"
+      description: "A page of dropped objects."
+      required: ["tabulars", "next-page-token"]
+      properties:
+        tabulars: {"type": "array", "items": {"$ref": "#/components/schemas/Dropped"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    DroppedTarget:
+      "type": "object"
+      description: "A dropped object. Give both namespace and name to restore it under a new name."
+      required: ["id"]
+      properties:
+        "id": {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "name": {"type": "string"}
+        "type": {"type": "string", "description": "Lakekeeper's clients send this field, and tarn ignores it."}
+    DroppedTargets:
+      "type": "object"
+      description: "At most 1,000 dropped objects."
+      required: ["targets"]
+      properties:
+        targets: {"type": "array", "items": {"$ref": "#/components/schemas/DroppedTarget"}}
+    ErrorAnswer:
+      "type": "object"
+      description: "The body of every answer with a status of 400 or higher."
+      required: ["error"]
+      properties:
+        "error": {"$ref": "#/components/schemas/ErrorDetail"}
+    ErrorDetail:
+      "type": "object"
+      description: "An error in the format of Iceberg's REST protocol."
+      required: ["message", "type", "code"]
+      properties:
+        message: {"type": "string", "description": "It says what happened."}
+        "type": {"type": "string", "description": "An example is NoSuchWarehouseException."}
+        "code": {"type": "integer", "format": "int64", "description": "It repeats the HTTP status."}
+    EventFilter:
+      "type": "object"
+      description: "Which events are sent. The lists are the same as in a request to the change feed."
+      properties:
+        operation-types: {"type": "array", "items": {"type": "string"}}
+        object-types: {"type": "array", "items": {"type": "string"}}
+        catalog-objects-by-name: {"type": "array", "items": {}}
+        catalog-objects-by-id: {"type": "array", "items": {}}
+    FailedAttempt:
+      "type": "object"
+      description: "An attempt that has failed."
+      required: ["attempt", "fence", "started-ms", "ended-ms", "worker", "error-class", "error"]
+      properties:
+        attempt: {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        started-ms: {"type": "integer", "format": "int64"}
+        ended-ms: {"type": "integer", "format": "int64"}
+        worker: {"type": "string"}
+        error-class: {"type": "string"}
+        "error": {"type": "string"}
+    Failure:
+      "type": "object"
+      description: "The failure of an attempt."
+      required: ["fence"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        "log": {"$ref": "#/components/schemas/Lines"}
+        "usage": {"type": "string", "description": "tarn's own worker reports its CPU time and requests here."}
+        "error": {"type": "string"}
+        error-class: {"type": "string", "x-extensible-enum": ["transient", "conflict", "throttled", "permanent", "yielded"], "description": "Known values are transient, conflict, throttled, permanent, yielded."}
+        retry-after-ms: {"type": "integer", "format": "int64"}
+    FencedLines:
+      "type": "object"
+      description: "New lines of the task in the path."
+      required: ["fence", "lines"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        "lines": {"type": "array", "items": {"anyOf": [{"type": "string"}, {"$ref": "#/components/schemas/LogLine"}]}}
+        "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
+    FileExplanation:
+      "type": "object"
+      description: "What tarn knows about a file."
+      required: ["path", "found"]
+      properties:
+        "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
+        "found": {"type": "string", "x-extensible-enum": ["file", "folder", "missing"], "description": "Known values are file, folder, missing."}
+        restored: {"$ref": "#/components/schemas/RestoredPath"}
+        named-by: {"type": "array", "items": {"$ref": "#/components/schemas/FileUser"}}
+        condemned: {"type": "array", "items": {"$ref": "#/components/schemas/Deletion"}, "description": "It lists the decisions to delete a file that still exists."}
+        deleted: {"type": "array", "items": {"$ref": "#/components/schemas/Deletion"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null when the whole journal has been searched."}
+    FilePath:
+      "type": "object"
+      description: "A file or a folder in a warehouse."
+      required: ["path"]
+      properties:
+        "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
+    FileQuestion:
+      "type": "object"
+      description: "A question about a file."
+      required: ["path"]
+      properties:
+        "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
+        "brief": {"type": "boolean", "description": "True skips the search in manifests and in the journal."}
+        page-token: {"type": "string", "description": "Pass the next-page-token of the previous answer."}
+    FileUser:
+      "type": "object"
+      description: "A table that references a file."
+      required: ["id", "state"]
+      properties:
+        "id": {"type": "string"}
+        "state": {"type": "string", "x-extensible-enum": ["live", "waiting", "leaving", "gone"], "description": "Known values are live, waiting, leaving, gone."}
+        "table": {"type": "string"}
+        deletion: {"$ref": "#/components/schemas/Deletion"}
+    FirstAdministrator:
+      "type": "object"
+      description: "The administrator to create."
+      properties:
+        "name": {"type": "string", "description": "The default is admin."}
+        enabled: {"type": "boolean", "description": "False leaves access control off. A recovery ignores this field."}
+        lifetime-seconds: {"type": "integer", "format": "int64"}
+        description: {"type": "string"}
+    FocusColumn:
+      "type": "object"
+      description: "A field of an Iceberg schema."
+      required: ["id", "name", "type", "required"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        "name": {"type": "string"}
+        "type": {"type": "string"}
+        required: {"type": "boolean"}
+    FocusColumns:
+      "type": "object"
+      description: "The columns of exported charges."
+      required: ["today", "columns"]
+      properties:
+        "today": {"type": "string"}
+        columns: {"type": "array", "items": {"$ref": "#/components/schemas/FocusColumn"}}
+    FocusPage:
+      "type": "object"
+      description: "A page of exported charges."
+      required: ["until", "rows"]
+      properties:
+        "until": {"type": "string"}
+        "rows": {"type": "array", "items": {"type": "object", "additionalProperties": true}}
+        next-page-token: {"type": "string", "description": "The last page has no token."}
+    GoneTopic:
+      "type": "object"
+      description: "A deleted topic of a pattern."
+      required: ["topic"]
+      properties:
+        "topic": {"type": "string"}
+        was-read: {"type": "boolean", "description": "Earlier workers send this field, and tarn ignores it."}
+    GrantCondition:
+      "type": "object"
+      description: "When a statement applies."
+      properties:
+        "from": {"type": "string"}
+        "until": {"type": "string"}
+        network: {"type": "string"}
+        property: {"type": "string"}
+        "value": {"type": "string"}
+    GrantList:
+      "type": "object"
+      description: "Grants and forbids."
+      required: ["grants"]
+      properties:
+        grants: {"type": "array", "items": {"$ref": "#/components/schemas/Statement"}}
+        managed: {"type": "array", "items": {"$ref": "#/components/schemas/AccessObject"}, "description": "Only listGrants names the managed namespaces."}
+    GrantQuery:
+      "type": "object"
+      description: "Which statements to list."
+      properties:
+        "on": {"$ref": "#/components/schemas/AccessObject"}
+        subject: {"type": "string"}
+    Heartbeat:
+      "type": "object"
+      description: "A worker's sign of life."
+      required: ["session"]
+      properties:
+        session: {"type": "integer", "format": "int64"}
+        draining: {"type": "boolean", "description": "True says that the worker takes no more tasks."}
+        "logs": {"type": "array", "items": {"$ref": "#/components/schemas/TaskLines"}}
+    Identifier:
+      "type": "object"
+      description: "The name of an object in a warehouse."
+      required: ["namespace", "name"]
+      properties:
+        namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
+        "name": {"type": "string"}
+    "Info":
+      "type": "object"
+      description: "The server."
+      required: ["server", "version", "default-warehouse", "bootstrapped"]
+      properties:
+        server: {"type": "string"}
+        version: {"type": "string"}
+        default-warehouse: {"type": "string"}
+        bootstrapped: {"type": "boolean", "description": "It is always true. Lakekeeper's clients expect this field."}
+    Issuer:
+      "type": "object"
+      description: "What a client needs to log in at an identity provider."
+      required: ["name", "issuer", "client-id", "scope"]
+      properties:
+        "name": {"type": "string"}
+        issuer: {"type": "string"}
+        client-id: {"type": "string"}
+        "scope": {"type": "string"}
+        audience: {"type": "string"}
+        token-type: {"type": "string"}
+        client-secret: {"type": "string"}
+        discovered-issuer: {"type": "string"}
+    IssuerList:
+      "type": "object"
+      description: "The identity providers."
+      required: ["issuers"]
+      properties:
+        issuers: {"type": "array", "items": {"$ref": "#/components/schemas/Issuer"}}
+    "Job":
+      "type": "object"
+      description: "A job. Fields that are 0, false or empty are left out."
+      required: ["name", "kind"]
+      properties:
+        "name": {"type": "string"}
+        "kind": {"type": "string"}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "input": {}
+        tenant: {"type": "string"}
+        unique: {"type": "string", "description": "Only one unfinished task may have this name."}
+        "band": {"type": "string", "x-extensible-enum": ["system", "interactive", "ingest", "maintenance", "backfill"], "description": "Known values are system, interactive, ingest, maintenance, backfill."}
+        attempts-max: {"type": "integer", "format": "int64"}
+        "need": {"$ref": "#/components/schemas/Resources"}
+        "pools": {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}}
+        require: {"type": "object", "additionalProperties": {"type": "string"}, "description": "Only workers with these labels get the task."}
+        schedule: {"type": "string", "description": "It has the five fields of cron, or a form such as @daily or @every 10m."}
+        time-zone: {"type": "string"}
+        "on": {"type": "string", "description": "It names an event, such as update-table."}
+        delay-ms: {"type": "integer", "format": "int64"}
+        jitter-ms: {"type": "integer", "format": "int64"}
+        overlap: {"type": "string", "x-extensible-enum": ["forbid", "queue", "replace"], "description": "Known values are forbid, queue, replace."}
+        catch-up: {"type": "string", "x-extensible-enum": ["none", "one", "all"], "description": "Known values are none, one, all."}
+        paused: {"type": "boolean"}
+        "owner": {"type": "string"}
+        next-ms: {"type": "integer", "format": "int64"}
+        served-ms: {"type": "integer", "format": "int64"}
+        last-task: {"type": "integer", "format": "int64"}
+        zone-missing: {"type": "boolean"}
+        problem: {"type": "string", "description": "It says why the job's tasks cannot run."}
+    JobDefinition:
+      "type": "object"
+      description: "Work, and when it is due."
+      required: ["name", "kind"]
+      properties:
+        "name": {"type": "string"}
+        "kind": {"type": "string"}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "input": {}
+        tenant: {"type": "string"}
+        unique: {"type": "string", "description": "Only one unfinished task may have this name."}
+        "band": {"type": "string", "x-extensible-enum": ["system", "interactive", "ingest", "maintenance", "backfill"], "description": "Known values are system, interactive, ingest, maintenance, backfill."}
+        attempts-max: {"type": "integer", "format": "int64"}
+        "need": {"$ref": "#/components/schemas/Resources"}
+        "pools": {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}}
+        require: {"type": "object", "additionalProperties": {"type": "string"}, "description": "Only workers with these labels get the task."}
+        schedule: {"type": "string", "description": "It has the five fields of cron, or a form such as @daily or @every 10m."}
+        time-zone: {"type": "string"}
+        "on": {"type": "string", "description": "It names an event, such as update-table."}
+        delay-ms: {"type": "integer", "format": "int64"}
+        jitter-ms: {"type": "integer", "format": "int64"}
+        overlap: {"type": "string", "x-extensible-enum": ["forbid", "queue", "replace"], "description": "Known values are forbid, queue, replace."}
+        catch-up: {"type": "string", "x-extensible-enum": ["none", "one", "all"], "description": "Known values are none, one, all."}
+        paused: {"type": "boolean"}
+    JobList:
+      "type": "object"
+      description: "A page of jobs."
+      required: ["jobs", "next-page-token"]
+      properties:
+        "jobs": {"type": "array", "items": {"$ref": "#/components/schemas/Job"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    KnownTopic:
+      "type": "object"
+      description: "The partitions of a topic that any task reads."
+      required: ["topic", "partitions"]
+      properties:
+        "topic": {"type": "string"}
+        partitions: {"type": "array", "items": {"type": "integer", "format": "int64"}}
+    "Lines":
+      "type": "object"
+      description: "At most 1,000 new lines of a log."
+      required: ["lines"]
+      properties:
+        "lines": {"type": "array", "items": {"anyOf": [{"type": "string"}, {"$ref": "#/components/schemas/LogLine"}]}}
+        "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
+    LogLine:
+      "type": "object"
+      description: "A line of a task's log."
+      required: ["text"]
+      properties:
+        "text": {"type": "string"}
+        severity: {"type": "string", "description": "It is DEBUG, INFO, WARN or ERROR."}
+        time-ms: {"type": "integer", "format": "int64"}
+    MissingChanges:
+      "type": "object"
+      description: "The number of changes in one snapshot of the table of rejected messages."
+      required: ["changes", "snapshot"]
+      properties:
+        changes: {"type": "integer", "format": "int64"}
+        snapshot: {"type": "integer", "format": "int64"}
+    NewCatalog:
+      "type": "object"
+      description: "A warehouse to create."
+      required: ["catalog"]
+      properties:
+        catalog: {"$ref": "#/components/schemas/Catalog"}
+    NewPolicy:
+      "type": "object"
+      description: "A policy to create."
+      required: ["name", "type"]
+      properties:
+        "name": {"type": "string"}
+        "type": {"type": "string", "description": "An example is system.data-compaction."}
+        description: {"type": "string"}
+        content: {"type": "string", "description": "It is a JSON document in a string."}
+    NewToken:
+      "type": "object"
+      description: "A token to create."
+      required: ["user"]
+      properties:
+        "user": {"type": "string"}
+        lifetime-seconds: {"type": "integer", "format": "int64"}
+        description: {"type": "string"}
+    NewWarehouse:
+      "type": "object"
+      description: "A warehouse to create. It needs one of the two names."
+      properties:
+        "name": {"type": "string"}
+        warehouse-name: {"type": "string", "description": "Lakekeeper's clients send this field instead of name."}
+        location: {"type": "string", "description": "It begins with file://, s3://, gs:// or abfss://."}
+        storage: {"allOf": [{"$ref": "#/components/schemas/StorageProfile"}], "nullable": true}
+        delete-profile: {"$ref": "#/components/schemas/DeleteProfile"}
+        publish: {"type": "string", "x-extensible-enum": ["sync", "async"], "description": "It says whether a commit waits until its metadata file is written. Known values are sync, async."}
+        scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
+        metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
+        layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
+        delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
+    NewWebhook:
+      "type": "object"
+      description: "A webhook to create."
+      required: ["name", "url"]
+      properties:
+        "name": {"type": "string"}
+        "url": {"type": "string"}
+        filter: {"allOf": [{"$ref": "#/components/schemas/EventFilter"}], "nullable": true}
+        allow-private-endpoint: {"type": "boolean"}
+        secret: {"type": "string", "description": "It is whsec_ and base64. Without it, tarn makes a secret."}
+    NewWorker:
+      "type": "object"
+      description: "What a worker offers."
+      required: ["name"]
+      properties:
+        "name": {"type": "string"}
+        queues: {"type": "array", "items": {"type": "string"}}
+        labels: {"type": "object", "additionalProperties": {"type": "string"}}
+        capacity: {"$ref": "#/components/schemas/Resources"}
+        lease-ms: {"type": "integer", "format": "int64"}
+        topology: {"description": "It describes the GPUs and their links; see docs/gpus.md."}
+    Ownership:
+      "type": "object"
+      description: "Whether the cluster owns a warehouse."
+      required: ["owned", "imported-tables"]
+      properties:
+        "owned": {"type": "boolean"}
+        "why": {"type": "string", "description": "It says why the cluster is not the owner."}
+        imported-tables: {"type": "integer", "format": "int64", "description": "It counts the imported tables that are not taken over yet."}
+    PartitionOffset:
+      "type": "object"
+      description: "Where a partition is read next."
+      required: ["topic", "partition"]
+      properties:
+        "topic": {"type": "string"}
+        partition: {"type": "integer", "format": "int64"}
+        "next": {"type": "integer", "format": "int64"}
+        position: {"type": "string", "description": "Pulsar's positions are LEDGER:ENTRY."}
+    PartitionProgress:
+      "type": "object"
+      description: "How far a partition has been read."
+      required: ["topic", "partition", "task", "end", "lag", "messages-per-s", "bytes-per-s", "timestamp-ms"]
+      properties:
+        "topic": {"type": "string"}
+        partition: {"type": "integer", "format": "int64"}
+        "next": {"type": "integer", "format": "int64"}
+        position: {"type": "string", "description": "Pulsar's positions are LEDGER:ENTRY."}
+        "task": {"type": "integer", "format": "int64", "description": "It is the slot of the task that reads the partition."}
+        "end": {"type": "integer", "format": "int64"}
+        "lag": {"type": "integer", "format": "int64"}
+        messages-per-s: {"type": "integer", "format": "int64"}
+        bytes-per-s: {"type": "integer", "format": "int64"}
+        oldest: {"type": "string", "description": "It is the first position that Pulsar still has."}
+        timestamp-ms: {"type": "integer", "format": "int64", "description": "It is the time of the last committed message."}
+        behind-ms: {"type": "integer", "format": "int64", "description": "It is the age of that message while more messages wait."}
+        dormant: {"type": "boolean", "description": "A dormant partition is not read, but its offset is kept."}
+    PartitionRange:
+      "type": "object"
+      description: "The offsets that a broker has."
+      required: ["topic", "partition", "first", "end"]
+      properties:
+        "topic": {"type": "string"}
+        partition: {"type": "integer", "format": "int64"}
+        "first": {"type": "integer", "format": "int64"}
+        "end": {"type": "integer", "format": "int64"}
+        at-time: {"type": "integer", "format": "int64"}
+        first-position: {"type": "string", "description": "Only Pulsar has positions."}
+        end-position: {"type": "string", "description": "Only Pulsar has positions."}
+        at-time-position: {"type": "string", "description": "Only Pulsar has positions."}
+    Pipeline:
+      "type": "object"
+      description: "A pipeline and its progress."
+      required: ["name", "id", "definition", "has-secrets", "replay-wanted", "state", "commits", "messages", "rows", "rejected", "bytes", "missing-changes", "lag", "messages-per-s", "bytes-per-s", "lag-is-known", "last-commit-ms", "freshness-ms", "history", "partitions", "tasks"]
+      properties:
+        "name": {"type": "string"}
+        "id": {"type": "integer", "format": "int64", "description": "No later pipeline gets the same number."}
+        definition: {"allOf": [{"$ref": "#/components/schemas/PipelineDefinition"}], "description": "It never has the secrets."}
+        has-secrets: {"type": "boolean"}
+        replay-wanted: {"type": "boolean"}
+        "owner": {"type": "string"}
+        cluster-id: {"type": "string"}
+        "state": {"type": "string", "x-extensible-enum": ["running", "paused", "blocked"], "description": "Known values are running, paused, blocked."}
+        question: {"$ref": "#/components/schemas/PipelineQuestion"}
+        problem: {"type": "string", "description": "It says why a running pipeline is stalled. The pipeline tries again automatically."}
+        warning: {"type": "string", "description": "Before the first commit, it says that a table has rows already."}
+        subscription: {"type": "string", "description": "Only a pipeline from Pulsar has it."}
+        commits: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
+        messages: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
+        "rows": {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
+        rejected: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
+        "bytes": {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
+        reasons: {"type": "array", "items": {"$ref": "#/components/schemas/RejectionReason"}, "description": "It has up to four reasons, the most common one first."}
+        missing-changes: {"type": "integer", "format": "int64", "description": "It counts the rejected changes that the tables of a pipeline with a key still lack."}
+        unfilled: {"type": "array", "items": {"$ref": "#/components/schemas/UnfilledTable"}}
+        "lag": {"type": "integer", "format": "int64", "description": "It is a sum over all partitions."}
+        messages-per-s: {"type": "integer", "format": "int64", "description": "It is a sum over all partitions."}
+        bytes-per-s: {"type": "integer", "format": "int64", "description": "It is a sum over all partitions."}
+        lag-is-known: {"type": "boolean", "description": "If it is false, lag is only the last reported value."}
+        last-commit-ms: {"type": "integer", "format": "int64"}
+        freshness-ms: {"type": "integer", "format": "int64", "description": "It is the age that the oldest message of the last commit had at that commit."}
+        history: {"type": "integer", "format": "int64", "description": "This many commits can be undone."}
+        partitions: {"type": "array", "items": {"$ref": "#/components/schemas/PartitionProgress"}}
+        "tasks": {"type": "array", "items": {"$ref": "#/components/schemas/PipelineTask"}}
+    PipelineAssignment:
+      "type": "object"
+      description: "What a worker is to read."
+      required: ["id", "replay", "known", "partitions"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        replay: {"type": "integer", "format": "int64"}
+        "known": {"type": "array", "items": {"$ref": "#/components/schemas/KnownTopic"}}
+        partitions: {"type": "array", "items": {"$ref": "#/components/schemas/AssignedPartition"}}
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/PipelineTable"}}
+        definition: {"allOf": [{"$ref": "#/components/schemas/PipelineDefinition"}], "description": "It includes the secrets."}
+    PipelineDefinition:
+      "type": "object"
+      description: "What a pipeline reads and writes; docs/streams.md explains the fields and their defaults."
+      required: ["name", "brokers", "table", "namespace"]
+      properties:
+        "name": {"type": "string"}
+        brokers: {"type": "string"}
+        "table": {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        topics: {"type": "array", "items": {"type": "string"}, "description": "Give either topics or topic-pattern."}
+        topic-pattern: {"type": "string"}
+        "start": {"type": "string", "description": "It is earliest, latest, or a time in RFC 3339."}
+        security: {"type": "string", "x-extensible-enum": ["plaintext", "tls", "sasl", "sasl-tls"], "description": "Known values are plaintext, tls, sasl, sasl-tls."}
+        sasl-mechanism: {"type": "string", "description": "See docs/streams-brokers.md."}
+        sasl-user: {"type": "string", "description": "See docs/streams-brokers.md."}
+        ca-certificate: {"type": "string", "description": "See docs/streams-brokers.md."}
+        client-certificate: {"type": "string", "description": "See docs/streams-brokers.md."}
+        token-url: {"type": "string", "description": "See docs/streams-brokers.md."}
+        token-scope: {"type": "string", "description": "See docs/streams-brokers.md."}
+        aws-region: {"type": "string", "description": "See docs/streams-brokers.md."}
+        pulsar-admin: {"type": "string", "description": "See docs/streams-pulsar.md."}
+        pulsar-namespace: {"type": "string", "description": "See docs/streams-pulsar.md."}
+        pulsar-subscription: {"type": "string", "description": "See docs/streams-pulsar.md."}
+        format: {"type": "string", "x-extensible-enum": ["json", "avro", "protobuf", "csv", "bytes", "debezium"], "description": "Known values are json, avro, protobuf, csv, bytes, debezium."}
+        registry: {"type": "string", "description": "See docs/streams-formats.md."}
+        registry-user: {"type": "string", "description": "See docs/streams-formats.md."}
+        registry-api: {"type": "string", "description": "See docs/streams-formats.md."}
+        registry-context: {"type": "string", "description": "See docs/streams-formats.md."}
+        registry-token-url: {"type": "string", "description": "See docs/streams-formats.md."}
+        registry-token-scope: {"type": "string", "description": "See docs/streams-formats.md."}
+        key-format: {"type": "string"}
+        time-unit: {"type": "string"}
+        csv-delimiter: {"type": "string"}
+        route-by: {"type": "string"}
+        rejected-table: {"type": "string"}
+        on-reject: {"type": "string", "x-extensible-enum": ["table", "stop"], "description": "Known values are table, stop."}
+        csv-columns: {"type": "array", "items": {"type": "string"}}
+        columns: {"type": "array", "items": {"type": "string"}}
+        "key": {"type": "array", "items": {"type": "string"}}
+        partition-by: {"type": "array", "items": {"type": "string"}}
+        sort-by: {"type": "array", "items": {"type": "string"}}
+        kafka-settings: {"type": "object", "additionalProperties": {"type": "string"}}
+        properties: {"type": "object", "additionalProperties": {"type": "string"}}
+        create-tables: {"type": "boolean"}
+        evolve-schema: {"type": "boolean"}
+        freshness-ms: {"type": "integer", "format": "int64"}
+        file-bytes: {"type": "integer", "format": "int64"}
+        "tasks": {"type": "integer", "format": "int64"}
+        secrets: {"allOf": [{"$ref": "#/components/schemas/PipelineSecrets"}], "description": "A replacement without this field keeps the stored secrets, and an empty object removes them."}
+    PipelineList:
+      "type": "object"
+      description: "The pipelines of a warehouse."
+      required: ["pipelines"]
+      properties:
+        pipelines: {"type": "array", "items": {"$ref": "#/components/schemas/Pipeline"}}
+    PipelineQuestion:
+      "type": "object"
+      description: "Why a pipeline is blocked."
+      required: ["kind"]
+      properties:
+        "kind": {"type": "string", "x-extensible-enum": ["truncated", "topic-changed", "cluster-changed", "table-changed", "deletes-missed", "key-changed", "rejected"], "description": "Known values are truncated, topic-changed, cluster-changed, table-changed, deletes-missed, key-changed, rejected."}
+        "topic": {"type": "string"}
+        "text": {"type": "string"}
+        partitions: {"type": "array", "items": {"type": "integer", "format": "int64"}}
+        offset: {"type": "integer", "format": "int64", "description": "For the kind rejected, it names the message."}
+        "table": {"type": "string", "description": "A worker sends it for the kind key-changed."}
+        "key": {"type": "array", "items": {"type": "string"}, "description": "A worker sends the new key for the kind key-changed."}
+    PipelineReport:
+      "type": "object"
+      description: "What a worker has seen; docs/streams-api.md explains the protocol."
+      required: ["task", "fence"]
+      properties:
+        "task": {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        wants-definition: {"type": "boolean"}
+        keeps-problem: {"type": "boolean"}
+        cluster-id: {"type": "string"}
+        problem: {"type": "string"}
+        partitions: {"type": "array", "items": {"$ref": "#/components/schemas/PartitionRange"}}
+        "gone": {"type": "array", "items": {"$ref": "#/components/schemas/GoneTopic"}}
+        question: {"$ref": "#/components/schemas/PipelineQuestion"}
+        missing: {"$ref": "#/components/schemas/MissingChanges"}
+    PipelineSecrets:
+      "type": "object"
+      description: "The secrets of a pipeline. Only its own tasks can read them."
+      properties:
+        sasl-password: {"type": "string"}
+        client-key: {"type": "string"}
+        client-key-password: {"type": "string"}
+        registry-password: {"type": "string"}
+        registry-token: {"type": "string"}
+        pulsar-token: {"type": "string"}
+    PipelineTable:
+      "type": "object"
+      description: "What earlier tasks have stored about a table."
+      properties:
+        "table": {"type": "string"}
+        source: {"type": "string"}
+        unfilled: {"type": "string"}
+        "why": {"type": "string"}
+        "key": {"type": "array", "items": {"type": "string"}}
+        "id": {"type": "integer", "format": "int64"}
+        parent: {"type": "integer", "format": "int64"}
+        snapshot: {"type": "integer", "format": "int64"}
+        ordinal: {"type": "integer", "format": "int64"}
+        event-shape: {"type": "integer", "format": "int64"}
+        warned: {"type": "integer", "format": "int64"}
+        key-test: {"type": "integer", "format": "int64"}
+    PipelineTask:
+      "type": "object"
+      description: "One task of a pipeline."
+      required: ["slot", "task", "state", "worker"]
+      properties:
+        "slot": {"type": "integer", "format": "int64"}
+        "task": {"type": "integer", "format": "int64"}
+        "state": {"type": "string"}
+        worker: {"type": "string"}
+        problem: {"type": "string"}
+        last-error: {"type": "string"}
+    Policy:
+      "type": "object"
+      description: "A maintenance policy in Apache Polaris's format."
+      required: ["name", "policy-type", "inheritable", "version"]
+      properties:
+        "name": {"type": "string"}
+        policy-type: {"type": "string"}
+        inheritable: {"type": "boolean"}
+        version: {"type": "integer", "format": "int64"}
+        description: {"type": "string"}
+        content: {"type": "string", "description": "It is a JSON document in a string."}
+    PolicyAnswer:
+      "type": "object"
+      description: "One policy."
+      required: ["policy"]
+      properties:
+        policy: {"$ref": "#/components/schemas/Policy"}
+    PolicyMapping:
+      "type": "object"
+      description: "Where a policy is attached."
+      required: ["target"]
+      properties:
+        target: {"$ref": "#/components/schemas/PolicyTarget"}
+    PolicyNames:
+      "type": "object"
+      description: "The names of policies."
+      required: ["identifiers"]
+      properties:
+        identifiers: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}}
+    PolicyTarget:
+      "type": "object"
+      description: "A warehouse, a namespace or a table."
+      required: ["type"]
+      properties:
+        "type": {"type": "string", "x-extensible-enum": ["catalog", "namespace", "table-like"], "description": "Known values are catalog, namespace, table-like."}
+        "path": {"type": "array", "items": {"type": "string"}, "description": "It has the levels of the namespace, and then the table's name."}
+    PolicyUpdate:
+      "type": "object"
+      description: "A change of a policy."
+      required: ["current-policy-version"]
+      properties:
+        current-policy-version: {"type": "integer", "format": "int64"}
+        description: {"type": "string"}
+        content: {"type": "string", "description": "It is a JSON document in a string."}
+    PoolSize:
+      "type": "object"
+      description: "The capacity of a pool."
+      required: ["capacity"]
+      properties:
+        capacity: {"type": "integer", "format": "int64"}
+    PriceSheet:
+      "type": "object"
+      description: "The prices of all reports."
+      required: ["date", "currency", "cpu-hour", "gpu-hour", "node-hour", "disk-gib-month", "stores"]
+      properties:
+        "date": {"type": "string"}
+        currency: {"type": "string"}
+        cpu-hour: {"type": "number", "format": "double"}
+        gpu-hour: {"type": "number", "format": "double"}
+        node-hour: {"type": "number", "format": "double"}
+        disk-gib-month: {"type": "number", "format": "double"}
+        stores: {"type": "object", "additionalProperties": {"$ref": "#/components/schemas/StorePrices"}, "description": "It needs the keys file, s3, gcs and azure."}
+    PrivilegeOnObject:
+      "type": "object"
+      description: "A privilege on an object."
+      required: ["privilege", "on"]
+      properties:
+        privilege: {"type": "string"}
+        "on": {"$ref": "#/components/schemas/AccessObject"}
+    Protection:
+      "type": "object"
+      description: "Whether a drop is refused."
+      required: ["protected"]
+      properties:
+        protected: {"type": "boolean"}
+    "Purge":
+      "type": "object"
+      description: "The removal of one dropped object."
+      required: ["id", "type", "step", "purge", "position", "removed-files", "has-left-files"]
+      properties:
+        "id": {"type": "string"}
+        "type": {"type": "string"}
+        "step": {"type": "string"}
+        "purge": {"type": "boolean", "description": "It is true if files are deleted too."}
+        position: {"type": "integer", "format": "int64"}
+        removed-files: {"type": "integer", "format": "int64"}
+        has-left-files: {"type": "boolean"}
+    PurgeList:
+      "type": "object"
+      description: "The removals that have not ended."
+      required: ["purges"]
+      properties:
+        purges: {"type": "array", "items": {"$ref": "#/components/schemas/Purge"}}
+    Receipt:
+      "type": "object"
+      description: "How many files the leader has taken so far."
+      required: ["received"]
+      properties:
+        received: {"type": "integer", "format": "int64"}
+    RejectionReason:
+      "type": "object"
+      description: "Why messages were rejected."
+      properties:
+        "text": {"type": "string", "description": "It is one example."}
+        "count": {"type": "integer", "format": "int64"}
+        "kind": {"type": "integer", "format": "int64", "description": "It is a hash that similar reasons share."}
+    Resources:
+      "type": "object"
+      description: "What a task needs, or what a worker has."
+      properties:
+        cpu-milli: {"type": "integer", "format": "int64"}
+        memory-mib: {"type": "integer", "format": "int64"}
+        scratch-mib: {"type": "integer", "format": "int64"}
+        "gpu": {"type": "integer", "format": "int64"}
+    RestoredPath:
+      "type": "object"
+      description: "A path that is protected against deletion."
+      required: ["path"]
+      properties:
+        "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
+        "by": {"type": "string"}
+        restored-ms: {"type": "integer", "format": "int64"}
+    RestoredPathList:
+      "type": "object"
+      description: "A page of restored paths."
+      required: ["paths", "next-page-token"]
+      properties:
+        "paths": {"type": "array", "items": {"$ref": "#/components/schemas/RestoredPath"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    Resumption:
+      "type": "object"
+      description: "How a pipeline continues."
+      properties:
+        "from": {"type": "string", "x-extensible-enum": ["earliest", "latest", "same", "reject", "filled"], "description": "It answers a question. The value filled only clears the list unfilled. Known values are earliest, latest, same, reject, filled."}
+        offsets: {"type": "array", "items": {"$ref": "#/components/schemas/PartitionOffset"}}
+    Revocation:
+      "type": "object"
+      description: "Whether files are kept for a borrower."
+      required: ["id", "revoked"]
+      properties:
+        "id": {"type": "string"}
+        revoked: {"type": "boolean", "description": "True allows deletions that can damage the borrower."}
+    Rewind:
+      "type": "object"
+      description: "How far to go back. Give exactly one of the first three fields."
+      properties:
+        to-snapshot: {"description": "It is a snapshot id, as an integer or a string."}
+        to-time-ms: {"type": "integer", "format": "int64"}
+        to-start: {"type": "boolean"}
+        "force": {"type": "boolean", "description": "True accepts the loss of other writers' rows."}
+    "Role":
+      "type": "object"
+      description: "A role."
+      required: ["name", "members"]
+      properties:
+        "name": {"type": "string"}
+        members: {"type": "array", "items": {"type": "string"}}
+    RoleList:
+      "type": "object"
+      description: "The roles that the caller may see."
+      required: ["roles"]
+      properties:
+        "roles": {"type": "array", "items": {"$ref": "#/components/schemas/Role"}}
+    Saving:
+      "type": "object"
+      description: "A command that would save money."
+      required: ["kind", "warehouse", "table", "why", "command", "bytes", "saves-a-month"]
+      properties:
+        "kind": {"type": "string"}
+        warehouse: {"type": "string"}
+        "table": {"type": "string"}
+        "why": {"type": "string"}
+        command: {"type": "string"}
+        "bytes": {"type": "integer", "format": "int64"}
+        saves-a-month: {"type": "number", "format": "double"}
+    Source:
+      "type": "object"
+      description: "A file that references other files."
+      required: ["location", "type", "needed"]
+      properties:
+        location: {"type": "string"}
+        "type": {"type": "string", "x-extensible-enum": ["manifest-list", "manifest"], "description": "Known values are manifest-list, manifest."}
+        needed: {"type": "boolean"}
+        total-data-files: {"type": "integer", "format": "int64"}
+        total-delete-files: {"type": "integer", "format": "int64"}
+    SourceList:
+      "type": "object"
+      description: "A page of manifest lists and manifests."
+      required: ["sources", "next"]
+      properties:
+        sources: {"type": "array", "items": {"$ref": "#/components/schemas/Source"}}
+        "next": {"type": "integer", "format": "int64", "nullable": true, "description": "It is null on the last page."}
+    SourcesRequest:
+      "type": "object"
+      description: "A position in an exchange of docs/unneeded-files.md."
+      required: ["fence", "from"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        "from": {"type": "integer", "format": "int64", "description": "It counts the items of earlier requests."}
+    Statement:
+      "type": "object"
+      description: "A grant or a forbid."
+      required: ["effect", "subject", "privileges", "on"]
+      properties:
+        effect: {"type": "string", "x-extensible-enum": ["grant", "forbid"], "description": "Known values are grant, forbid."}
+        subject: {"type": "string"}
+        privileges: {"type": "array", "items": {"type": "string"}}
+        "on": {"$ref": "#/components/schemas/AccessObject"}
+        grant-option: {"type": "boolean"}
+        condition: {"$ref": "#/components/schemas/GrantCondition"}
+    StorageProfile:
+      "type": "object"
+      description: "How tarn reaches a store; docs/storage.md explains the fields. In an update, null removes a field."
+      properties:
+        credentials: {"type": "string", "x-extensible-enum": ["none", "static", "sts", "sas", "downscope"], "nullable": true, "description": "It says which credentials the clients get. Known values are none, static, sts, sas, downscope."}
+        endpoint: {"type": "string", "nullable": true}
+        read-only: {"type": "boolean", "nullable": true}
+        allow-private-endpoint: {"type": "boolean", "nullable": true}
+        access-key-id: {"type": "string", "nullable": true, "description": "Use it with S3 or Google Cloud Storage."}
+        sts-endpoint: {"type": "string", "nullable": true, "description": "Use it with S3 or Google Cloud Storage."}
+        region: {"type": "string", "nullable": true, "description": "Use it with S3."}
+        role-arn: {"type": "string", "nullable": true, "description": "Use it with S3."}
+        external-id: {"type": "string", "nullable": true, "description": "Use it with S3."}
+        storage-class: {"type": "string", "nullable": true, "description": "Use it with S3."}
+        "sse": {"type": "string", "nullable": true, "description": "Use it with S3."}
+        kms-key-id: {"type": "string", "nullable": true, "description": "Use it with S3."}
+        path-style: {"type": "boolean", "nullable": true, "description": "Use it with S3."}
+        remote-signing: {"type": "boolean", "nullable": true, "description": "Use it with S3."}
+        "tags": {"type": "object", "additionalProperties": {"type": "string"}, "nullable": true, "description": "Use it with S3."}
+        client-email: {"type": "string", "nullable": true, "description": "Use it with Google Cloud Storage."}
+        token-uri: {"type": "string", "nullable": true, "description": "Use it with Google Cloud Storage."}
+        account: {"type": "string", "nullable": true, "description": "Use it with Azure."}
+        secret-access-key: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        session-token: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        private-key-id: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        private-key: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        access-token: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        account-key: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        sas-token: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+    StorePrices:
+      "type": "object"
+      description: "The prices of one kind of store."
+      required: ["reads-1000", "writes-1000", "hot"]
+      properties:
+        reads-1000: {"type": "number", "format": "double"}
+        writes-1000: {"type": "number", "format": "double"}
+        "hot": {"$ref": "#/components/schemas/ClassPrices"}
+        "warm": {"allOf": [{"$ref": "#/components/schemas/ClassPrices"}], "description": "A missing class has the prices of the class before it."}
+        "cold": {"allOf": [{"$ref": "#/components/schemas/ClassPrices"}], "description": "A missing class has the prices of the class before it."}
+        archive: {"allOf": [{"$ref": "#/components/schemas/ClassPrices"}], "description": "A missing class has the prices of the class before it."}
+    StoredLine:
+      "type": "object"
+      description: "A line, and the attempt that wrote it."
+      required: ["text", "fence", "attempt", "line"]
+      properties:
+        "text": {"type": "string"}
+        severity: {"type": "string", "description": "It is DEBUG, INFO, WARN or ERROR."}
+        time-ms: {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        attempt: {"type": "integer", "format": "int64"}
+        "line": {"type": "integer", "format": "int64"}
+    TableOwnership:
+      "type": "object"
+      description: "A table, and what another catalog may have committed to it."
+      required: ["namespace", "name", "imported"]
+      properties:
+        namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
+        "name": {"type": "string"}
+        imported: {"type": "boolean"}
+        metadata-location: {"type": "string", "description": "It is present if the folder has a newer metadata file than the catalog knows."}
+        newer-metadata-location: {"type": "string", "description": "It is present if the folder has a newer metadata file than the catalog knows."}
+        continues: {"type": "boolean", "description": "It is true if the newer file builds on the catalog's version."}
+    TableOwnershipList:
+      "type": "object"
+      description: "A page of tables."
+      required: ["tables", "next-page-token"]
+      properties:
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/TableOwnership"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    TakeOver:
+      "type": "object"
+      description: "What to take over."
+      properties:
+        warehouse: {"type": "boolean"}
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}, "description": "Name at most 1,000 imported tables."}
+    "Task":
+      "type": "object"
+      description: "A task. Fields that are 0, false or empty are left out."
+      required: ["id", "kind", "state"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        "kind": {"type": "string"}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "input": {}
+        tenant: {"type": "string"}
+        unique: {"type": "string", "description": "Only one unfinished task may have this name."}
+        "band": {"type": "string", "x-extensible-enum": ["system", "interactive", "ingest", "maintenance", "backfill"], "description": "Known values are system, interactive, ingest, maintenance, backfill."}
+        attempts-max: {"type": "integer", "format": "int64"}
+        "need": {"$ref": "#/components/schemas/Resources"}
+        "pools": {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}}
+        require: {"type": "object", "additionalProperties": {"type": "string"}, "description": "Only workers with these labels get the task."}
+        "state": {"type": "string", "x-extensible-enum": ["delayed", "ready", "blocked", "running", "done", "parked", "cancelled"], "description": "Known values are delayed, ready, blocked, running, done, parked, cancelled."}
+        definition: {"type": "string", "description": "It names the job that created the task."}
+        "owner": {"type": "string"}
+        worker: {"type": "string"}
+        blocked-by: {"type": "string"}
+        "error": {"type": "string"}
+        error-class: {"type": "string"}
+        traceparent: {"type": "string"}
+        waiting: {"type": "string", "description": "It says why no worker has taken a ready task."}
+        attempt: {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        "lost": {"type": "integer", "format": "int64", "description": "It counts the workers that were lost during the task."}
+        due-again: {"type": "boolean"}
+        endless: {"type": "boolean"}
+        created-ms: {"type": "integer", "format": "int64"}
+        not-before-ms: {"type": "integer", "format": "int64"}
+        started-ms: {"type": "integer", "format": "int64"}
+        ended-ms: {"type": "integer", "format": "int64"}
+        stop-by-ms: {"type": "integer", "format": "int64"}
+        room-by-ms: {"type": "integer", "format": "int64"}
+        checkpoint-ms: {"type": "integer", "format": "int64"}
+        progress: {"description": "The form depends on the kind of task."}
+        checkpoint: {"description": "The form depends on the kind of task."}
+        result: {"description": "The form depends on the kind of task."}
+        failures: {"type": "array", "items": {"$ref": "#/components/schemas/FailedAttempt"}, "description": "It has the last five failed attempts."}
+        cpu-ms: {"type": "integer", "format": "int64"}
+        gpu-ms: {"type": "integer", "format": "int64"}
+        store-reads: {"type": "integer", "format": "int64"}
+        store-writes: {"type": "integer", "format": "int64"}
+        "gpus": {"type": "array", "items": {"type": "integer", "format": "int64"}}
+    TaskBatch:
+      "type": "object"
+      description: "At most 256 tasks."
+      required: ["tasks"]
+      properties:
+        "tasks": {"type": "array", "items": {"anyOf": [{"$ref": "#/components/schemas/Work"}, {"$ref": "#/components/schemas/TaskPart"}]}}
+        parts-of: {"allOf": [{"$ref": "#/components/schemas/TaskFence"}], "description": "A worker names its own task here to divide it. Each item is then a TaskPart."}
+    TaskFence:
+      "type": "object"
+      description: "A task, and the proof that a worker holds it."
+      required: ["id", "fence"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+    TaskLines:
+      "type": "object"
+      description: "New lines of one task of a worker."
+      required: ["id", "fence", "lines"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        "lines": {"type": "array", "items": {"anyOf": [{"type": "string"}, {"$ref": "#/components/schemas/LogLine"}]}}
+        "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
+    TaskList:
+      "type": "object"
+      description: "A page of tasks."
+      required: ["tasks", "next-page-token"]
+      properties:
+        "tasks": {"type": "array", "items": {"$ref": "#/components/schemas/Task"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    TaskLog:
+      "type": "object"
+      description: "The stored lines of a task's log."
+      required: ["lines"]
+      properties:
+        "lines": {"type": "array", "items": {"$ref": "#/components/schemas/StoredLine"}}
+    TaskPart:
+      "type": "object"
+      description: "A table of a larger task, or a piece of one table."
+      properties:
+        "input": {"type": "object", "additionalProperties": true}
+        "part": {"type": "object", "additionalProperties": true}
+    Tenant:
+      "type": "object"
+      description: "A tenant."
+      required: ["name", "warehouses"]
+      properties:
+        "name": {"type": "string"}
+        warehouses: {"type": "array", "items": {"type": "string"}}
+    TenantList:
+      "type": "object"
+      description: "The tenants that the caller sees."
+      required: ["tenants"]
+      properties:
+        tenants: {"type": "array", "items": {"$ref": "#/components/schemas/Tenant"}}
+    TenantWeight:
+      "type": "object"
+      description: "A tenant's share."
+      required: ["weight"]
+      properties:
+        weight: {"type": "integer", "format": "int64", "description": "The default share is 100."}
+        "queue": {"type": "string"}
+    "Token":
+      "type": "object"
+      description: "A token of tarn's own."
+      required: ["id", "user", "description"]
+      properties:
+        "id": {"type": "string"}
+        "user": {"type": "string"}
+        description: {"type": "string"}
+        created: {"type": "string", "description": "Times are RFC 3339 in UTC."}
+        expires: {"type": "string", "description": "Times are RFC 3339 in UTC."}
+        "token": {"type": "string", "description": "The secret is shown only when the token is created."}
+    TokenList:
+      "type": "object"
+      description: "The tokens that the caller may see."
+      required: ["tokens"]
+      properties:
+        tokens: {"type": "array", "items": {"$ref": "#/components/schemas/Token"}}
+    UndroppedList:
+      "type": "object"
+      description: "The restored objects, with their present names."
+      required: ["restored"]
+      properties:
+        restored: {"type": "array", "items": {"$ref": "#/components/schemas/DroppedTarget"}}
+    UnfilledTable:
+      "type": "object"
+      description: "A table whose rows may differ from the source. An entry about all tables comes first, and has the definition's table."
+      required: ["table", "columns"]
+      properties:
+        "table": {"type": "string"}
+        columns: {"type": "string"}
+        "why": {"type": "string", "description": "It lists each cause other than a change of these columns."}
+    UnneededFile:
+      "type": "object"
+      description: "A file that no table needs."
+      required: ["location"]
+      properties:
+        location: {"type": "string"}
+        "bytes": {"type": "integer", "format": "int64", "description": "An orphan needs this field."}
+        modified-ms: {"type": "integer", "format": "int64", "description": "An orphan needs this field."}
+    UnneededFiles:
+      "type": "object"
+      description: "At most 1,000 files that no table needs."
+      required: ["fence", "from", "files"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        "from": {"type": "integer", "format": "int64", "description": "It counts the items of earlier requests."}
+        "files": {"type": "array", "items": {"$ref": "#/components/schemas/UnneededFile"}}
+    Validation:
+      "type": "object"
+      description: "The result of testing a store."
+      required: ["warehouse", "checks", "valid"]
+      properties:
+        warehouse: {"type": "string"}
+        checks: {"type": "array", "items": {"$ref": "#/components/schemas/ValidationCheck"}}
+        "valid": {"type": "boolean", "description": "It is false if a check has failed."}
+    ValidationCheck:
+      "type": "object"
+      description: "One test of a store."
+      required: ["name", "detail", "status"]
+      properties:
+        "name": {"type": "string"}
+        detail: {"type": "string"}
+        status: {"type": "string", "x-extensible-enum": ["pass", "warn", "fail", "skip"], "description": "Known values are pass, warn, fail, skip."}
+    Warehouse:
+      "type": "object"
+      description: "A warehouse."
+      required: ["id", "name", "status", "storage-type", "has-secret", "storage-version"]
+      properties:
+        "id": {"type": "string"}
+        "name": {"type": "string"}
+        status: {"type": "string"}
+        storage-type: {"type": "string", "x-extensible-enum": ["file", "s3", "gcs", "adls"], "description": "Known values are file, s3, gcs, adls."}
+        has-secret: {"type": "boolean"}
+        storage-version: {"type": "integer", "format": "int64", "description": "It grows with each change of the storage profile."}
+        access-control: {"type": "boolean", "description": "Only getWarehouse has this field, and only while access control is on."}
+        location: {"type": "string", "description": "It begins with file://, s3://, gs:// or abfss://."}
+        storage: {"allOf": [{"$ref": "#/components/schemas/StorageProfile"}], "nullable": true}
+        delete-profile: {"$ref": "#/components/schemas/DeleteProfile"}
+        publish: {"type": "string", "x-extensible-enum": ["sync", "async"], "description": "It says whether a commit waits until its metadata file is written. Known values are sync, async."}
+        scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
+        metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
+        layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
+        delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
+    WarehouseList:
+      "type": "object"
+      description: "The warehouses that the caller sees."
+      required: ["warehouses"]
+      properties:
+        warehouses: {"type": "array", "items": {"$ref": "#/components/schemas/Warehouse"}}
+    WarehouseSettings:
+      "type": "object"
+      description: "The settings of a warehouse. In an update, a setting that is left out keeps its value."
+      properties:
+        location: {"type": "string", "description": "It begins with file://, s3://, gs:// or abfss://."}
+        storage: {"allOf": [{"$ref": "#/components/schemas/StorageProfile"}], "nullable": true}
+        delete-profile: {"$ref": "#/components/schemas/DeleteProfile"}
+        publish: {"type": "string", "x-extensible-enum": ["sync", "async"], "description": "It says whether a commit waits until its metadata file is written. Known values are sync, async."}
+        scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
+        metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
+        layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
+        delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
+    Webhook:
+      "type": "object"
+      description: "A webhook. The path of its URL is hidden, because it may be a secret."
+      required: ["name", "url", "status", "delivered", "failures", "behind", "continuation-token", "error"]
+      properties:
+        "name": {"type": "string"}
+        "url": {"type": "string"}
+        filter: {"allOf": [{"$ref": "#/components/schemas/EventFilter"}], "nullable": true}
+        allow-private-endpoint: {"type": "boolean"}
+        "owner": {"type": "string"}
+        status: {"type": "string", "x-extensible-enum": ["active", "failing", "paused"], "description": "Known values are active, failing, paused."}
+        delivered: {"type": "integer", "format": "int64"}
+        failures: {"type": "integer", "format": "int64"}
+        behind: {"type": "boolean"}
+        continuation-token: {"type": "string"}
+        "error": {"type": "string"}
+    WebhookList:
+      "type": "object"
+      description: "The webhooks of a warehouse."
+      required: ["webhooks"]
+      properties:
+        webhooks: {"type": "array", "items": {"$ref": "#/components/schemas/Webhook"}}
+    WebhookSecret:
+      "type": "object"
+      description: "A new webhook."
+      required: ["name"]
+      properties:
+        "name": {"type": "string"}
+        secret: {"type": "string", "description": "A secret that tarn has made is shown only here."}
+    "Work":
+      "type": "object"
+      description: "What a task does, and which worker may do it; docs/workers.md explains the fields."
+      required: ["kind"]
+      properties:
+        "kind": {"type": "string"}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "input": {}
+        tenant: {"type": "string"}
+        unique: {"type": "string", "description": "Only one unfinished task may have this name."}
+        "band": {"type": "string", "x-extensible-enum": ["system", "interactive", "ingest", "maintenance", "backfill"], "description": "Known values are system, interactive, ingest, maintenance, backfill."}
+        attempts-max: {"type": "integer", "format": "int64"}
+        "need": {"$ref": "#/components/schemas/Resources"}
+        "pools": {"type": "object", "additionalProperties": {"type": "integer", "format": "int64"}}
+        require: {"type": "object", "additionalProperties": {"type": "string"}, "description": "Only workers with these labels get the task."}
+    Worker:
+      "type": "object"
+      description: "A registered worker. Fields that are 0, false or empty are left out."
+      required: ["name"]
+      properties:
+        "name": {"type": "string"}
+        queues: {"type": "array", "items": {"type": "string"}}
+        labels: {"type": "object", "additionalProperties": {"type": "string"}}
+        capacity: {"$ref": "#/components/schemas/Resources"}
+        lease-ms: {"type": "integer", "format": "int64"}
+        topology: {"description": "It describes the GPUs and their links; see docs/gpus.md."}
+        session: {"type": "integer", "format": "int64"}
+        lease-until-ms: {"type": "integer", "format": "int64"}
+        running: {"type": "integer", "format": "int64"}
+        looked: {"type": "integer", "format": "int64", "description": "The scheduler continues its search for tasks from this position."}
+        "used": {"$ref": "#/components/schemas/Resources"}
+        gpus-busy: {"type": "array", "items": {"type": "integer", "format": "int64"}}
+        draining: {"type": "boolean"}
+        partial: {"type": "boolean"}
+        "owner": {"type": "string"}
+    WorkerList:
+      "type": "object"
+      description: "A page of workers."
+      required: ["workers", "next-page-token"]
+      properties:
+        workers: {"type": "array", "items": {"$ref": "#/components/schemas/Worker"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
