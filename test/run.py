@@ -119,7 +119,7 @@ class Run:
         made |= {"TARN": str(ROOT / folder / "tarn"), "PYTHON": str(ROOT / ".venv/bin/python"),
                  "XDG_CONFIG_HOME": str(reports.with_suffix(".config")),  # has the profiles
                  "PATH": f"{made['PATH']}:/usr/sbin:/sbin", "TARN_SETUP": suite.setup,
-                 "TARN_TARGETS": " ".join(self.targets)}
+                 "TARN_TARGETS": " ".join(self.targets), "TARN_CHECK_TRAFFIC": "1"}
         for need in self.needs_of(suite):
             made |= self.variables[need]
         if self.everything and suite.has_extras:

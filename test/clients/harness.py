@@ -23,6 +23,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "support"))
 
 import engines  # noqa: E402
 import node as nodes  # noqa: E402
+import traffic  # noqa: E402
 from runner import Skip  # noqa: E402
 
 JSON = "application/json"
@@ -99,7 +100,9 @@ def exchange(address, method, path, body=None, headers=None, timeout_s=60):
     try:
         connection.request(method, path, body=body, headers=headers or {})
         answer = connection.getresponse()
-        return Response(answer.status, answer.headers, answer.read())
+        text = answer.read()
+        traffic.check(method, path, body, answer.status, text)
+        return Response(answer.status, answer.headers, text)
     finally:
         connection.close()
 

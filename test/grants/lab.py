@@ -18,6 +18,7 @@ sys.path += [str(ROOT / "test" / name) for name in ("clients", "openapi")]
 import harness  # noqa: E402
 import node as nodes  # noqa: E402
 import runner  # noqa: E402
+import traffic  # noqa: E402
 from harness import SCHEMA, Response  # noqa: E402
 from node import Node  # noqa: E402
 
@@ -113,7 +114,9 @@ class Client:
         try:
             self.connection.request(method, path, body, {**head, **(headers or {})})
             answer = self.connection.getresponse()
-            return Response(answer.status, answer.headers, answer.read())
+            text = answer.read()
+            traffic.check(method, path, body, answer.status, text)
+            return Response(answer.status, answer.headers, text)
         except (OSError, http.client.HTTPException):
             self.connection.close()
             raise

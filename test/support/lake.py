@@ -16,6 +16,7 @@ import files
 import minio
 import requests
 import runner
+import traffic
 from node import TARN
 from waiting import until
 from world import ON_WAREHOUSE, USER, World
@@ -115,8 +116,10 @@ class Lake:
     def send(self, method: str, path: str, body: Any = None,
              headers: dict[str, str] | None = None) -> requests.Response:
         bearer = {"Authorization": f"Bearer {self.token}"} if self.token else {}
-        return requests.request(method, self.uri + path, json=body, timeout=120,
-                                headers=bearer | (headers or {}))
+        answer = requests.request(method, self.uri + path, json=body, timeout=120,
+                                  headers=bearer | (headers or {}))
+        traffic.check(method, path, answer.request.body, answer.status_code, answer.content)
+        return answer
 
     def call(self, method: str, path: str, body: Any = None) -> Any:
         """The answer's JSON; raises Refused."""
