@@ -74,7 +74,7 @@ static status set_up(struct catalog_context *catalog)
     struct catalog_request request = {.op = CATALOG_NAMESPACE_CREATE};
     struct catalog_response response;
     TRY(catalog_warehouse_put(catalog, STR("lake"), STR("file:///lake"), PUBLISH_ASYNC));
-    must(delta_parse(STR("{\"namespace\":[\"a\"]}"), catalog->arena, NULL, &request.body));
+    must(json_parse_document(catalog->arena, STR("{\"namespace\":[\"a\"]}"), NULL, &request.body));
     return catalog_mutate(catalog, &request, &response);
 }
 
@@ -155,8 +155,8 @@ static void write_as_delta(struct delta_judge *judge, struct attempt *attempt, u
     must(delta_put(store, delta_staged_file(store->location, name, arena), buf_view(&text), NULL));
     attempt->work.is_client = attempt->work.has_commit = true;
     attempt->work.commit = (struct delta_staged){judge->ratified, name};
-    must(delta_parse(STR("{\"requirements\":[],\"updates\":[]}"), arena, NULL,
-                     &attempt->request.body));
+    must(json_parse_document(arena, STR("{\"requirements\":[],\"updates\":[]}"), NULL,
+                             &attempt->request.body));
 }
 
 static status write_as_iceberg(struct delta_judge *judge, struct attempt *attempt,
@@ -190,7 +190,7 @@ static status write_as_iceberg(struct delta_judge *judge, struct attempt *attemp
     for (size_t i = 0; i < made.file_count; i++)
         TRY(delta_put(store, made.files[i].location, made.files[i].bytes, NULL));
     TRY(snapshot_commit_body(&base, made.json, STR("main"), &attempt->arena, NULL, &body));
-    return delta_parse(body, &attempt->arena, NULL, &attempt->request.body);
+    return json_parse_document(&attempt->arena, body, NULL, &attempt->request.body);
 }
 
 /* The table as this node has it; false unless that is the newest state. */
@@ -212,7 +212,8 @@ static bool load(struct world_node *node, const struct delta_judge *judge, struc
         is_ok(catalog_delta_get(&context, place.warehouse.id, place.table.object_id, &log)) &&
         log.state.version + 1 == judge->ratified &&
         is_ok(catalog_delta_metadata(&context, place.warehouse.id, place.table.object_id, &text)) &&
-        is_ok(delta_parse(text, arena, NULL, &json)) && is_ok(table_parse(json, arena, NULL, out));
+        is_ok(json_parse_document(arena, text, NULL, &json)) &&
+        is_ok(table_parse(json, arena, NULL, out));
     kv_snapshot_close(snapshot);
     return is_new;
 }
@@ -238,12 +239,13 @@ static struct attempt *begin(struct world *world, struct world_node *node, bool 
                                              << prng_below(&world->prng, ++delta->attempt_count);
     if (table == NULL) {
         attempt->request.op = CATALOG_TABLE_CREATE;
-        must(
-            delta_parse(STR("{\"name\":\"t\",\"location\":\"" MEMORY_TABLE "\",\"properties\":{"
-                            "\"delta-log.enabled\":\"true\",\"delta-log.writers\":\"catalog\"},"
-                            "\"schema\":{\"type\":\"struct\",\"fields\":[{\"id\":1,\"name\":\"id\","
-                            "\"type\":\"long\",\"required\":false}]}}"),
-                        &attempt->arena, NULL, &attempt->request.body));
+        must(json_parse_document(
+            &attempt->arena,
+            STR("{\"name\":\"t\",\"location\":\"" MEMORY_TABLE "\",\"properties\":{"
+                "\"delta-log.enabled\":\"true\",\"delta-log.writers\":\"catalog\"},"
+                "\"schema\":{\"type\":\"struct\",\"fields\":[{\"id\":1,\"name\":\"id\","
+                "\"type\":\"long\",\"required\":false}]}}"),
+            NULL, &attempt->request.body));
         return attempt;
     }
     attempt->added = UINT64_C(1) << delta->attempt_count;

@@ -40,7 +40,7 @@ static void see_commit(struct world *world, struct delta_judge *judge, const str
     judge->texts[judge->ratified++] = text;
     while (str_split(&text, '\n', &line) && line.size > 0) {
         const struct json *action, *file;
-        must(delta_parse(line, arena, NULL, &action));
+        must(json_parse_document(arena, line, NULL, &action));
         if ((file = json_get(action, "add")) != NULL)
             judge->in_delta |= bit_of(json_text(file, "path"));
         if ((file = json_get(action, "remove")) != NULL)
@@ -66,7 +66,7 @@ static void see_snapshot(struct delta_judge *judge, struct str row, struct arena
     struct manifest_file *lines;
     const struct json *snapshot;
     size_t count;
-    must(delta_parse(row, arena, NULL, &snapshot));
+    must(json_parse_document(arena, row, NULL, &snapshot));
     must(snapshot_read_lines(reader, snapshot, arena, NULL, &lines, &count));
     judge->in_iceberg = 0;
     for (size_t i = 0; i < count; i++)
@@ -91,7 +91,7 @@ void delta_judge_entry(struct world *world, struct delta_judge *judge, uint64_t 
             see_snapshot(judge, write.value, &arena);
         if (key[KEY_IN_SIZE - 1] != KEY_OUTBOX)
             continue;
-        must(delta_parse(write.value, &arena, NULL, &row));
+        must(json_parse_document(&arena, write.value, NULL, &row));
         if (json_get(row, "delta") != NULL)
             see_commit(world, judge, json_get(row, "delta"), &arena);
     }

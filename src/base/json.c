@@ -378,6 +378,29 @@ status json_parse(struct arena *arena, struct str text, const struct json_limits
     return OK;
 }
 
+status json_parse_document(struct arena *arena, struct str text, struct diag *diag,
+                           const struct json **out)
+{
+    const struct json_limits limits = json_limits_document();
+    return json_parse(arena, text, &limits, diag, out);
+}
+
+status json_parse_buf(const struct buf *text, struct diag *diag, const struct json **out)
+{
+    TRY(buf_finish(text, "a JSON document", diag));
+    return json_parse_document(text->arena, buf_view(text), diag, out);
+}
+
+status json_copy(struct arena *arena, const struct json *value, struct diag *diag,
+                 const struct json **out)
+{
+    enum { COPY_BYTES_MAX = 64 << 20 };
+    struct buf text;
+    buf_init(&text, arena, COPY_BYTES_MAX);
+    json_write(&text, value);
+    return json_parse_buf(&text, diag, out);
+}
+
 enum json_kind json_kind_of(const struct json *value)
 {
     yyjson_val *m = mut_val_of(value);

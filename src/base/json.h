@@ -42,6 +42,14 @@ enum json_kind {
  * TOO_LARGE, NOMEM. */
 status json_parse(struct arena *arena, struct str text, const struct json_limits *limits,
                   struct diag *diag, const struct json **out);
+/* The same with json_limits_document(). */
+status json_parse_document(struct arena *arena, struct str text, struct diag *diag,
+                           const struct json **out);
+/* Parses the document that the buffer holds, in the buffer's arena. */
+status json_parse_buf(const struct buf *text, struct diag *diag, const struct json **out);
+/* Copies a value into another arena. */
+status json_copy(struct arena *arena, const struct json *value, struct diag *diag,
+                 const struct json **out);
 
 enum json_kind json_kind_of(const struct json *value);
 const char *json_kind_name(enum json_kind kind);

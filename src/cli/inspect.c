@@ -22,7 +22,6 @@ static status read_identity(struct inspect *inspect, struct diag *diag)
 {
     struct cli *cli = inspect->cli;
     struct env_file *file = NULL;
-    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
     struct str cluster = STR("");
     size_t size = 0;
@@ -36,7 +35,7 @@ static status read_identity(struct inspect *inspect, struct diag *diag)
         inspect->env->ops->file_read(inspect->env, file, 0, text, IDENTITY_MAX, diag, &size);
     inspect->env->ops->file_close(inspect->env, file);
     TRY(result);
-    TRY(json_parse(cli->arena, (struct str){text, size}, &limits, diag, &json));
+    TRY(json_parse_document(cli->arena, (struct str){text, size}, diag, &json));
     if (json_as_u64(json_get(json, "format"), &format))
         TRY(cluster_version_check_folder(CLUSTER_VERSION_NEWEST, format, diag));
     if (!json_as_u64(json_get(json, "node-id"), &inspect->node_id) ||

@@ -89,14 +89,13 @@ static int print_counts(struct cli *cli, const struct kv_meta *meta, const struc
 static status id_of(struct cli *cli, struct kv_reader *reader, struct key key, const char *what,
                     struct str name, struct diag *diag, uint64_t *out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
     struct str value;
     bool found = false;
     TRY(kv_get(reader, key_str(&key), diag, &value, &found));
     if (!found)
         return FAIL(diag, NO_SUCH_TABLE, "there is no %s '%.*s' in the state", what, STR_ARG(name));
-    TRY(json_parse(cli->arena, value, &limits, diag, &json));
+    TRY(json_parse_document(cli->arena, value, diag, &json));
     if (!json_as_u64(json_get(json, "id"), out))
         return FAIL(diag, CORRUPT, "the row of '%.*s' has no id", STR_ARG(name));
     return OK;
@@ -144,7 +143,6 @@ static status find_table(struct cli *cli, struct kv_reader *reader, const struct
 /* A value is JSON, or bytes that are shown in hexadecimal. */
 static void print_row(struct cli *cli, struct arena *scratch, struct str key, struct str value)
 {
-    struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     const struct json *json = NULL;
     struct buf line;
@@ -159,7 +157,7 @@ static void print_row(struct cli *cli, struct arena *scratch, struct str key, st
     jw_object(&w);
     jw_put_cstr(&w, "part", part);
     jw_put_str(&w, "key", buf_view(&hex));
-    if (is_ok(json_parse(scratch, value, &limits, &diag, &json))) {
+    if (is_ok(json_parse_document(scratch, value, &diag, &json))) {
         jw_put_value(&w, "value", json);
     } else {
         buf_clear(&hex);

@@ -48,11 +48,10 @@ static status misfit(const struct run *run, const struct json *field, const char
 /* The table's schema with only the columns that the rows have. */
 static status choose_columns(const struct run *run, struct str *out)
 {
-    const struct json_limits limits = json_limits_document();
     const struct json *fields = json_get(run->table->metadata->schema_json, "fields");
     const struct json *wanted, *item;
     struct buf text;
-    TRY(json_parse(run->arena, run->append->columns, &limits, run->diag, &wanted));
+    TRY(json_parse_document(run->arena, run->append->columns, run->diag, &wanted));
     buf_init(&text, run->arena, SIZE_MAX);
     buf_str(&text, STR("{\"type\":\"struct\",\"fields\":["));
     for (size_t i = 0; (item = json_at(wanted, i)) != NULL; i++) {

@@ -63,11 +63,10 @@ static bool is_readable(const struct json *field, struct arena *arena)
 /* Takes the columns that the engine refuses out of the schema, and writes their names. */
 static status leave_out(struct buf *schema, struct diag *diag, struct json_writer *w)
 {
-    const struct json_limits limits = json_limits_document();
     struct arena *arena = schema->arena;
     const struct json *whole, *field;
     size_t kept = 0;
-    TRY(json_parse(arena, buf_view(schema), &limits, diag, &whole));
+    TRY(json_parse_document(arena, buf_view(schema), diag, &whole));
     struct str *names = ARENA_ARRAY(arena, struct str, json_size(json_get(whole, "fields")) + 1);
     if (names == NULL)
         return FAIL(diag, NOMEM, "no memory for the columns of a table");

@@ -161,13 +161,14 @@ static status make_data_file(struct memory_store *store)
     struct rows_made made;
     const struct json *json;
     struct buf bytes;
-    TRY(delta_parse(STR("{\"format-version\":2,\"location\":\"-\",\"default-spec-id\":0,"
-                        "\"partition-specs\":[{\"spec-id\":0,\"fields\":[]}],\"schemas\":["
-                        "{\"type\":\"struct\",\"fields\":[{\"id\":1,\"name\":\"id\","
-                        "\"type\":\"long\",\"required\":false}]}]}"),
-                    &store->arena, NULL, &json));
+    TRY(json_parse_document(&store->arena,
+                            STR("{\"format-version\":2,\"location\":\"-\",\"default-spec-id\":0,"
+                                "\"partition-specs\":[{\"spec-id\":0,\"fields\":[]}],\"schemas\":["
+                                "{\"type\":\"struct\",\"fields\":[{\"id\":1,\"name\":\"id\","
+                                "\"type\":\"long\",\"required\":false}]}]}"),
+                            NULL, &json));
     TRY(table_parse(json, &store->arena, NULL, &options.metadata));
-    TRY(delta_parse(STR("{\"id\":1}"), &store->arena, NULL, &input.row));
+    TRY(json_parse_document(&store->arena, STR("{\"id\":1}"), NULL, &input.row));
     TRY(rows_create(&options, NULL, &batch));
     TRY(rows_add(batch, &input, NULL));
     TRY(rows_finish(batch, uuid_v4(&store->base.prng), NULL, &made));

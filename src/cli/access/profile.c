@@ -87,14 +87,13 @@ static status damaged(const char *path, const char *why, struct diag *diag)
 status profiles_read(struct arena *arena, struct diag *diag, struct profiles *out)
 {
     struct profiles profiles = {.arena = arena, .path = file_path(arena)};
-    const struct json_limits limits = json_limits_document();
     const struct json *root = NULL;
     const struct json *item;
     struct str name;
     struct buf text;
     buf_init(&text, arena, FILE_BYTES_MAX);
     TRY(read_text(profiles.path, &text, diag));
-    if (text.size > 0 && (!is_ok(json_parse(arena, buf_view(&text), &limits, NULL, &root)) ||
+    if (text.size > 0 && (!is_ok(json_parse_document(arena, buf_view(&text), NULL, &root)) ||
                           !json_is(json_get(root, "profiles"), JSON_OBJECT)))
         return damaged(profiles.path, "it is not a JSON object with the field \"profiles\"", diag);
     const struct json *all = json_get(root, "profiles");

@@ -71,7 +71,6 @@ static status send_once(struct provider *provider, const char *ca, const char *u
 static status ask(struct provider *provider, const char *url, const char *const *fields,
                   struct diag *diag)
 {
-    const struct json_limits limits = json_limits_document();
     struct http_client_answer answer;
     struct diag why = {.count = 0};
     struct buf form;
@@ -95,7 +94,7 @@ static status ask(struct provider *provider, const char *url, const char *const 
     if (answer.status_code >= 500)
         return FAIL(diag, UNAVAILABLE, "the identity provider at %s answered HTTP %d", url,
                     answer.status_code);
-    if (!is_ok(json_parse(provider->arena, answer.body, &limits, NULL, &provider->answer)))
+    if (!is_ok(json_parse_document(provider->arena, answer.body, NULL, &provider->answer)))
         provider->answer = NULL;
     return OK;
 }

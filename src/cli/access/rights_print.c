@@ -182,7 +182,6 @@ static void print_section(FILE *out, struct str name, const struct json *section
 
 int rights_print(struct cli *cli, const struct rights *rights)
 {
-    const struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     const struct json *root;
     const struct json *section;
@@ -197,7 +196,7 @@ int rights_print(struct cli *cli, const struct rights *rights)
     write_entries(&w, cli->arena, "forbids", rights, CHANGE_FORBID);
     write_entries(&w, cli->arena, "managed", rights, CHANGE_MANAGE);
     jw_end(&w);
-    status parsed = json_parse(cli->arena, buf_view(&text), &limits, &diag, &root);
+    status parsed = json_parse_document(cli->arena, buf_view(&text), &diag, &root);
     if (!is_ok(parsed))
         return print_status(cli, parsed, &diag, NULL);
     if (cli->format == CLI_JSON) {

@@ -74,7 +74,6 @@ static int send_question(struct cli *cli, struct str path, struct str body, bool
  * client itself, that is an answer like others. */
 static void deny_unseen(struct cli *cli, struct reply *reply)
 {
-    const struct json_limits limits = json_limits_document();
     struct str message = json_text(json_get(reply->json, "error"), "message");
     struct buf text;
     buf_init(&text, cli->arena, SIZE_MAX);
@@ -83,7 +82,7 @@ static void deny_unseen(struct cli *cli, struct reply *reply)
         &text, arena_printf(cli->arena, "%.*s (or no grant lets you see it)", STR_ARG(message)));
     buf_byte(&text, '}');
     reply->body = buf_view(&text);
-    if (!is_ok(json_parse(cli->arena, reply->body, &limits, NULL, &reply->json)))
+    if (!is_ok(json_parse_document(cli->arena, reply->body, NULL, &reply->json)))
         reply->json = NULL;
 }
 

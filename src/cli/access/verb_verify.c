@@ -96,7 +96,6 @@ static int check_server(struct cli *cli, struct chain *chain)
 
 static int check_lines(struct cli *cli, FILE *file, struct chain *chain)
 {
-    const struct json_limits limits = json_limits_document();
     struct cli lined = *cli;
     struct arena arena;
     char *text = NULL;
@@ -109,7 +108,7 @@ static int check_lines(struct cli *cli, FILE *file, struct chain *chain)
         const struct json *record = NULL;
         line = str_trim(line);
         chain->line++;
-        if (line.size > 0 && !is_ok(json_parse(&arena, line, &limits, NULL, &record)))
+        if (line.size > 0 && !is_ok(json_parse_document(&arena, line, NULL, &record)))
             exit_code = broken(&lined, chain, chain->last + 1, "is not JSON");
         else if (line.size > 0)
             exit_code = check(chain, &lined, record, line);

@@ -82,9 +82,8 @@ static status refused(const struct download *download, struct str answer)
 
 static const struct json *parse(struct arena *arena, struct str text)
 {
-    const struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
-    return is_ok(json_parse(arena, text, &limits, NULL, &json)) ? json : NULL;
+    return is_ok(json_parse_document(arena, text, NULL, &json)) ? json : NULL;
 }
 
 static status take_line(struct download *download)

@@ -66,7 +66,6 @@ static status refusal(struct import *import, const struct http_client_answer *an
 static status try_call(struct import *import, struct call *call)
 {
     struct arena *arena = &import->scratch;
-    const struct json_limits limits = json_limits_document();
     struct http_client_answer answer;
     struct buf body;
     call->answer = NULL;
@@ -87,7 +86,7 @@ static status try_call(struct import *import, struct call *call)
     if (request.url == NULL || headers[1].value.data == NULL)
         return FAIL(import->diag, NOMEM, "memory is exhausted");
     TRY(http_client_call(import->remote.http, &request, arena, import->diag, &answer));
-    if (!is_ok(json_parse(arena, answer.body, &limits, NULL, &call->answer)) ||
+    if (!is_ok(json_parse_document(arena, answer.body, NULL, &call->answer)) ||
         answer.status_code != 200)
         return refusal(import, &answer, call->answer);
     return OK;

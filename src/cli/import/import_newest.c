@@ -155,12 +155,11 @@ static int64_t written_ms(const struct json *metadata)
 
 static status parse_version(struct search *search, struct version *version, struct diag *diag)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *metadata = NULL;
     struct str bytes;
     struct str uuid = STR("");
     TRY(read_bytes(search, version->name, diag, &bytes));
-    TRY(json_parse(&search->scratch, bytes, &limits, diag, &metadata));
+    TRY(json_parse_document(&search->scratch, bytes, diag, &metadata));
     if (!json_is(metadata, JSON_OBJECT))
         return FAIL(diag, INVALID, "it is no metadata file");
     version->kind = catalog_kind_from_flag(json_as_str(json_get(metadata, "view-uuid"), &uuid));

@@ -410,14 +410,13 @@ static status post_namespace(struct remote *target, struct arena *arena, const s
 /* A namespace's own location belongs to the catalog that it was made in. */
 static struct str without_location(struct arena *arena, struct str properties)
 {
-    struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     const struct json *json = NULL;
     const struct json *value;
     struct str key;
     struct buf buf;
     struct json_writer w;
-    if (!is_ok(json_parse(arena, properties, &limits, &diag, &json)))
+    if (!is_ok(json_parse_document(arena, properties, &diag, &json)))
         return properties;
     struct json_iter iter = json_iter(json);
     buf_init(&buf, arena, SIZE_MAX);

@@ -106,7 +106,6 @@ static void write_preview(struct cli *cli, struct client *client,
 int pipeline__preview(struct cli *cli, const char *action,
                       const struct pipeline_definition *definition)
 {
-    const struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     const struct json *all;
     struct json_writer w;
@@ -127,7 +126,7 @@ int pipeline__preview(struct cli *cli, const char *action,
     client_close(&client);
     status result = buf_finish(&text, "the preview", &diag);
     if (is_ok(result))
-        result = json_parse(cli->arena, buf_view(&text), &limits, &diag, &all);
+        result = json_parse_document(cli->arena, buf_view(&text), &diag, &all);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
     if (cli->format == CLI_JSON)

@@ -222,7 +222,6 @@ static int ask_why(const struct target *target, const struct json **out, struct 
 static int print_answer(struct cli *cli, const struct json *answer, const struct buf *entries)
 {
     static const char *const paged[] = {"condemned", "deleted", "next-page-token", NULL};
-    struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     struct json_writer w;
     struct buf text;
@@ -235,7 +234,7 @@ static int print_answer(struct cli *cli, const struct json *answer, const struct
         jw_value(&w, BUF_ITEMS(*entries, const struct json *)[i]);
     jw_end(&w);
     jw_end(&w);
-    status parsed = json_parse(cli->arena, buf_view(&text), &limits, &diag, &answer);
+    status parsed = json_parse_document(cli->arena, buf_view(&text), &diag, &answer);
     if (!is_ok(parsed))
         return print_status(cli, parsed, &diag, NULL);
     print_json_value(cli, answer);

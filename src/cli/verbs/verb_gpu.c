@@ -118,7 +118,6 @@ static const struct json *read_prices(struct cli *cli)
 static status read_advice(struct cli *cli, const struct name *name, struct diag *diag,
                           const struct json **out)
 {
-    const struct json_limits limits = json_limits_document();
     const struct gpu_question question = {str_from(client_warehouse_given(cli)), *name,
                                           read_prices(cli)};
     struct remote_options options;
@@ -130,7 +129,7 @@ static status read_advice(struct cli *cli, const struct name *name, struct diag 
     status result = remote_advise_for_gpu(cli->env, &remote, &question, cli->arena, diag, &text);
     remote_close(&remote);
     TRY(result);
-    return json_parse(cli->arena, buf_view(&text), &limits, diag, out);
+    return json_parse_document(cli->arena, buf_view(&text), diag, out);
 }
 
 static int print_rules(struct cli *cli, const struct json *advice)

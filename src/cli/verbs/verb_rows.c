@@ -47,7 +47,6 @@ static int print_rows(struct cli *cli, const struct json *rows)
 
 static status read_rows(struct cli *cli, struct diag *diag, const struct json **out)
 {
-    const struct json_limits limits = json_limits_document();
     const char *warehouse = client_warehouse_given(cli);
     struct sample_rows sample = {.warehouse = str_from(warehouse != NULL ? warehouse : ""),
                                  .count = ROWS_DEFAULT,
@@ -68,7 +67,7 @@ static status read_rows(struct cli *cli, struct diag *diag, const struct json **
     status result = remote_sample_rows(cli->env, &remote, &sample, cli->arena, diag, &text);
     remote_close(&remote);
     TRY(result);
-    return json_parse(cli->arena, buf_view(&text), &limits, diag, out);
+    return json_parse_document(cli->arena, buf_view(&text), diag, out);
 }
 
 int cli_table_preview(struct cli *cli)

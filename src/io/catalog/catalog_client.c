@@ -33,11 +33,10 @@ void remote_wait_long(struct remote *remote)
 
 static void read_json(struct arena *arena, struct remote_reply *reply)
 {
-    struct json_limits limits = json_limits_document();
     struct diag diag = {.count = 0};
     reply->json = NULL;
     if (reply->body.size > 0 &&
-        !is_ok(json_parse(arena, reply->body, &limits, &diag, &reply->json)))
+        !is_ok(json_parse_document(arena, reply->body, &diag, &reply->json)))
         reply->json = NULL;
 }
 

@@ -243,10 +243,9 @@ static status exchange_form(struct str subject, struct str boundary, struct aren
 static status check_boundary(struct str boundary, struct arena *arena, struct diag *diag)
 {
     enum { EXPRESSION_MAX = 2048 };
-    struct json_limits limits = json_limits_document();
     const struct json *document = NULL;
     struct str expression = {"", 0};
-    TRY(json_parse(arena, boundary, &limits, diag, &document));
+    TRY(json_parse_document(arena, boundary, diag, &document));
     const struct json *rules =
         json_get(json_get(document, "accessBoundary"), "accessBoundaryRules");
     for (size_t i = 0; i < json_size(rules); i++) {

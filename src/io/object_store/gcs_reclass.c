@@ -41,11 +41,10 @@ static status send(struct rewrite *rewrite, const struct s3_call *call, struct a
                    struct diag *diag, const struct json **out)
 {
     struct transport_answer answer;
-    struct json_limits limits = json_limits_document();
     TRY(s3__call(rewrite->store, call, arena, diag, &answer));
     if (answer.status_code != 200)
         return refused(rewrite, &answer, arena, diag);
-    if (!is_ok(json_parse(arena, answer.body, &limits, NULL, out)))
+    if (!is_ok(json_parse_document(arena, answer.body, NULL, out)))
         return FAIL(diag, UNAVAILABLE, "could not move %.*s: the storage's answer cannot be read",
                     STR_ARG(rewrite->location));
     return OK;

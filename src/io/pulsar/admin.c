@@ -95,10 +95,9 @@ static status call(struct pulsar *pulsar, struct http_client_request request, st
 status pulsar__refuse(struct pulsar *pulsar, struct str about,
                       const struct http_client_answer *answer, struct diag *diag)
 {
-    const struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
     struct str reason = STR("");
-    if (is_ok(json_parse(&pulsar->scrap, answer->body, &limits, NULL, &json)))
+    if (is_ok(json_parse_document(&pulsar->scrap, answer->body, NULL, &json)))
         (void)json_as_str(json_get(json, "reason"), &reason);
     const char *start = memmem(reason.data, reason.size, "Message: ", strlen("Message: "));
     if (start != NULL) /* before it is a title, and behind it a trace */
@@ -162,14 +161,13 @@ static bool is_absent(const struct http_client_answer *answer)
 status pulsar__get(struct pulsar *pulsar, const char *kind, struct str rest, struct diag *diag,
                    const struct json **out)
 {
-    const struct json_limits limits = json_limits_document();
     struct http_client_answer answer;
     *out = NULL;
     TRY(pulsar__ask(pulsar, "GET", kind, rest, STR(""), diag, &answer));
     if (is_absent(&answer) && rest.size > 0)
         return OK;
     if (answer.status_code != 200 ||
-        !is_ok(json_parse(&pulsar->scrap, answer.body, &limits, NULL, out)))
+        !is_ok(json_parse_document(&pulsar->scrap, answer.body, NULL, out)))
         return pulsar__refuse(pulsar, rest, &answer, diag);
     return OK;
 }

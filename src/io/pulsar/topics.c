@@ -121,7 +121,6 @@ static uint64_t instant_of(struct str text)
 static status ask_id(struct pulsar *pulsar, struct pulsar_topic *topic, struct diag *diag,
                      uint64_t *out)
 {
-    const struct json_limits limits = json_limits_document();
     const struct pulsar_partition first = {.topic = topic};
     struct http_client_answer answer;
     const struct json *info = NULL;
@@ -129,7 +128,7 @@ static status ask_id(struct pulsar *pulsar, struct pulsar_topic *topic, struct d
     TRY(pulsar__ask(pulsar, "GET", "persistent", pulsar__path(pulsar, &first, "/internal-info"),
                     STR(""), diag, &answer));
     if (answer.status_code == 200 &&
-        is_ok(json_parse(&pulsar->scrap, answer.body, &limits, NULL, &info)) &&
+        is_ok(json_parse_document(&pulsar->scrap, answer.body, NULL, &info)) &&
         json_as_str(json_get(info, "creationDate"), &made))
         *out = instant_of(made);
     return OK;

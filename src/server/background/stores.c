@@ -81,7 +81,6 @@ static status open_secret(const struct stores *stores, const struct catalog_ware
                           struct arena *arena, struct diag *diag, const struct json **out)
 {
     const struct seal_keys none = {.count = 0};
-    struct json_limits limits = json_limits_document();
     struct str plain = {"", 0};
     if (warehouse->secret.size == 0) {
         *out = NULL;
@@ -101,7 +100,7 @@ static status open_secret(const struct stores *stores, const struct catalog_ware
                     "give the credentials again with `tarn warehouse update`",
                     STR_ARG(warehouse->name), diag_message(&why, opened.code));
     /* No diag: the parser's message may quote the secret. */
-    if (!is_ok(json_parse(arena, plain, &limits, NULL, out)))
+    if (!is_ok(json_parse_document(arena, plain, NULL, out)))
         return FAIL(diag, CORRUPT, "the secret of warehouse %.*s is damaged",
                     STR_ARG(warehouse->name));
     return OK;

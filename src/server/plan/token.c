@@ -70,7 +70,6 @@ static bool read_members(const struct plan_input *input, const struct json *json
 
 status plan__token_read(const struct plan_input *input, struct str token, struct plan_window *out)
 {
-    struct json_limits limits = json_limits_document();
     struct plan_window window = {.schema_id = -1};
     const struct json *json = NULL;
     struct str bytes = STR("");
@@ -82,7 +81,7 @@ status plan__token_read(const struct plan_input *input, struct str token, struct
         (void)snprintf(sum, sizeof(sum), "%016llx",
                        (unsigned long long)hash128(bytes, VERSION).low);
         good = str_starts(token, (struct str){sum, SUM_DIGITS}) &&
-               is_ok(json_parse(input->arena, bytes, &limits, NULL, &json)) &&
+               is_ok(json_parse_document(input->arena, bytes, NULL, &json)) &&
                read_members(input, json, &window);
     }
     if (!good)

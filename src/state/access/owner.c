@@ -48,12 +48,11 @@ status access_owner_of_caller(struct access_context *access, bool is_lasting,
 static status read_facts(const struct catalog_context *catalog, const struct jobs_owner *owner,
                          struct access_caller *out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *facts = NULL;
     const struct json *group = NULL;
     if (!str_starts(owner->user, STR("user:")))
         return FAIL(catalog->diag, CORRUPT, "the owner of a job or task is no user");
-    TRY(json_parse(catalog->arena, owner->facts, &limits, catalog->diag, &facts));
+    TRY(json_parse_document(catalog->arena, owner->facts, catalog->diag, &facts));
     const struct json *stored = json_get(facts, "groups");
     struct str *groups = ARENA_ARRAY(catalog->arena, struct str, json_size(stored) + 1);
     if (groups == NULL)

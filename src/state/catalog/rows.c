@@ -13,8 +13,7 @@ static status corrupt(struct catalog_context *context, const char *member)
 
 status rows__parse(struct catalog_context *context, struct str value, const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
-    status parsed = json_parse(context->arena, value, &limits, context->diag, out);
+    status parsed = json_parse_document(context->arena, value, context->diag, out);
     if (parsed.code == STATUS_INVALID || parsed.code == STATUS_TOO_LARGE) {
         diag_reset(context->diag);
         return FAIL(context->diag, CORRUPT, "a catalog row is damaged: it is not JSON");

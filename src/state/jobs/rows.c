@@ -211,14 +211,13 @@ status rows__clocks_put(struct jobs_context *context, struct str queue,
 static status get_struct(struct jobs_context *context, const struct key *key,
                          const struct fields *fields, void *out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *row;
     struct str value;
     bool found = false;
     TRY(kv_get(context->view, key_str(key), context->diag, &value, &found));
     if (!found)
         return FAIL(context->diag, NOT_FOUND, "%s does not exist", fields->what);
-    if (!is_ok(json_parse(context->arena, value, &limits, NULL, &row)))
+    if (!is_ok(json_parse_document(context->arena, value, NULL, &row)))
         TRY(repair__row(context, value, fields->what, &row));
     return fields_read(row, fields, false, context->arena, context->diag, out);
 }

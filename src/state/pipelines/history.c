@@ -68,10 +68,9 @@ status history__add(struct pipelines_context *context, struct pipelines_row *pip
     const struct catalog_context *catalog = context->catalog;
     struct pipelines_past past = {.time_ms = pipelines__now(context), .counts = *counts};
     struct key key = past_key(context, pipeline, pipeline->history_next++);
-    struct json_limits limits = json_limits_document();
     uint64_t size = 0;
-    TRY(json_parse(catalog->arena, offsets, &limits, catalog->diag, &past.offsets));
-    TRY(json_parse(catalog->arena, changes, &limits, catalog->diag, &past.changes));
+    TRY(json_parse_document(catalog->arena, offsets, catalog->diag, &past.offsets));
+    TRY(json_parse_document(catalog->arena, changes, catalog->diag, &past.changes));
     TRY(pipelines__write(context, &key, &past_fields, &past));
     TRY(size_of(context, &key, &size));
     pipeline->history_bytes += size;

@@ -147,9 +147,8 @@ static status parse(struct pipelines_context *context, struct str row, const str
                     void *out)
 {
     const struct catalog_context *catalog = context->catalog;
-    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
-    status parsed = json_parse(catalog->arena, row, &limits, catalog->diag, &json);
+    status parsed = json_parse_document(catalog->arena, row, catalog->diag, &json);
     if (parsed.code == STATUS_INVALID)
         return FAIL(catalog->diag, CORRUPT, "the row of %s is damaged", fields->what);
     TRY(parsed);

@@ -290,10 +290,9 @@ status avro_schema_parse(struct arena *arena, struct str json, struct diag *diag
                          const struct avro_type **out)
 {
     struct parser parser = {.arena = arena, .diag = diag};
-    struct json_limits limits = json_limits_document();
     const struct json *document = NULL;
     struct avro_type *type = NULL;
-    status parsed = json_parse(arena, json, &limits, diag, &document);
+    status parsed = json_parse_document(arena, json, diag, &document);
     if (parsed.code == STATUS_TOO_LARGE)
         return wrong(&parser, "it is too large");
     TRY(parsed);

@@ -15,27 +15,6 @@ const char *delta_kind_name(enum delta_kind kind)
     return names[kind];
 }
 
-status delta_parse(struct str text, struct arena *arena, struct diag *diag, const struct json **out)
-{
-    struct json_limits limits = json_limits_document();
-    return json_parse(arena, text, &limits, diag, out);
-}
-
-status delta_parse_buf(const struct buf *text, struct diag *diag, const struct json **out)
-{
-    TRY(buf_finish(text, "an action of a Delta log", diag));
-    return delta_parse(buf_view(text), text->arena, diag, out);
-}
-
-status delta_copy(const struct json *json, struct arena *arena, struct diag *diag,
-                  const struct json **out)
-{
-    struct buf text;
-    buf_init(&text, arena, DELTA_ACTION_BYTES_MAX);
-    json_write(&text, json);
-    return delta_parse_buf(&text, diag, out);
-}
-
 struct reader {
     const struct delta_reading *reading;
     struct arena arena; /* of one action */
@@ -95,7 +74,7 @@ static status read_line(struct reader *reader, struct str line, struct diag *dia
     const struct json *json = NULL, *body;
     struct str key;
     arena_rewind(&reader->arena, KEPT_BYTES);
-    status parsed = delta_parse(line, &reader->arena, diag, &json);
+    status parsed = json_parse_document(&reader->arena, line, diag, &json);
     /* Writers put anything there, and no reader needs it. */
     if (parsed.code == STATUS_INVALID && str_starts(line, STR("{\"commitInfo\":"))) {
         diag_reset(diag);
@@ -233,7 +212,7 @@ static status take_record(void *context, struct str text, struct diag *diag)
     struct reader *reader = context;
     const struct json *body;
     arena_rewind(&reader->arena, KEPT_BYTES);
-    TRY(delta_parse(text, &reader->arena, diag, &body));
+    TRY(json_parse_document(&reader->arena, text, diag, &body));
     return take_action(reader, reader->kind, body, diag);
 }
 

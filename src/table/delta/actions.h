@@ -55,12 +55,5 @@ status delta_read_lines(const struct delta_reading *reading, struct str text, st
 status delta_read_checkpoint(const struct delta_reading *reading, struct str location,
                              struct diag *diag);
 
-status delta_parse(struct str text, struct arena *arena, struct diag *diag,
-                   const struct json **out);
-/* Parses what the buffer holds, in the buffer's arena. */
-status delta_parse_buf(const struct buf *text, struct diag *diag, const struct json **out);
-status delta_copy(const struct json *json, struct arena *arena, struct diag *diag,
-                  const struct json **out);
-
 /* Delta identifies a file by its path together with this id of its vector. 0: `vector` is NULL. */
 uint64_t delta_vector_id(const struct json *vector);

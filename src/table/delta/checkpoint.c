@@ -104,7 +104,7 @@ static status add_action(void *context, const struct delta_action *action, struc
     buf_printf(&text, "{\"%s\":", delta_kind_name(action->kind));
     write_known(&checkpoint->columns.root.children[action->kind], action->body, &text);
     buf_byte(&text, '}');
-    TRY(delta_parse_buf(&text, diag, &input.row));
+    TRY(json_parse_buf(&text, diag, &input.row));
     TRY(rows_add(checkpoint->batch, &input, diag));
     checkpoint->files += action->kind == DELTA_ADD;
     if (++checkpoint->actions % 4096 != 0 || store->progress == NULL)
@@ -123,7 +123,7 @@ static status describe(struct checkpoint *checkpoint, struct arena *arena, struc
     buf_str(&text, STR("{\"schemaString\":"));
     json_write_string(&text, str_from(action_schema));
     buf_byte(&text, '}');
-    TRY(delta_parse_buf(&text, diag, &json));
+    TRY(json_parse_buf(&text, diag, &json));
     TRY(delta_columns_parse(json, arena, diag, &checkpoint->columns));
     TRY(delta_columns_bind(&checkpoint->columns, &binding, arena->allocator, diag));
     buf_clear(&text);
@@ -132,7 +132,7 @@ static status describe(struct checkpoint *checkpoint, struct arena *arena, struc
                        "\"write.parquet.row-group-size-bytes\":\"16777216\"},\"schemas\":["));
     delta_write_iceberg_schema(&checkpoint->columns, NULL, &text);
     buf_str(&text, STR("]}"));
-    TRY(delta_parse_buf(&text, diag, &json));
+    TRY(json_parse_buf(&text, diag, &json));
     return table_parse(json, arena, diag, out);
 }
 

@@ -222,7 +222,7 @@ status delta_columns_parse(const struct json *metadata, struct arena *arena, str
         str_eq_nocase(json_text(configuration, DELTA_MISSING_IDS), STR("true"));
     if (provider.size > 0 && !str_eq_nocase(provider, STR("parquet")))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the files of the Delta table are not Parquet");
-    TRY(delta_blame(delta_parse(json_text(metadata, "schemaString"), arena, diag, &schema),
+    TRY(delta_blame(json_parse_document(arena, json_text(metadata, "schemaString"), diag, &schema),
                     STR("the schemaString"), diag));
     TRY(parse_type(&parser, schema, STR(""), 0, &out->root));
     if (out->root.type.kind != SCHEMA_STRUCT)

@@ -176,7 +176,7 @@ status delta_log_hint(struct delta_store *store, struct arena *arena, struct dia
     if (hint.data == NULL)
         return NO_MEMORY(diag);
     if (is_ok(store->reader.read(&store->reader, hint, HINT_BYTES_MAX, arena, NULL, &hint)) &&
-        is_ok(delta_parse(hint, arena, NULL, &json)))
+        is_ok(json_parse_document(arena, hint, NULL, &json)))
         *out = json_i64_or(json, "version", -1);
     return OK;
 }

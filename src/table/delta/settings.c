@@ -51,5 +51,5 @@ status delta_mapping_of(const struct table *table, struct arena *arena, struct d
     *out = NULL;
     if (text.size == 0)
         return OK;
-    return delta_blame(delta_parse(text, arena, diag, out), STR(DELTA_NAME_MAPPING), diag);
+    return delta_blame(json_parse_document(arena, text, diag, out), STR(DELTA_NAME_MAPPING), diag);
 }

@@ -51,13 +51,13 @@ status delta_state_take(struct delta_state *state, const struct delta_action *ac
 {
     const struct json *ids = NULL;
     if (action->kind == DELTA_PROTOCOL)
-        return delta_copy(action->body, arena, diag, &state->protocol);
+        return json_copy(arena, action->body, diag, &state->protocol);
     if (action->kind == DELTA_METADATA)
-        return delta_copy(action->body, arena, diag, &state->metadata);
+        return json_copy(arena, action->body, diag, &state->metadata);
     if (action->kind != DELTA_DOMAIN ||
         !str_is(json_text(action->body, "domain"), DELTA_ROW_DOMAIN))
         return OK;
-    TRY(delta_parse(json_text(action->body, "configuration"), action->arena, diag, &ids));
+    TRY(json_parse_document(action->arena, json_text(action->body, "configuration"), diag, &ids));
     int64_t highest = i64_min(json_i64_or(ids, "rowIdHighWaterMark", -1), INT64_MAX - 1);
     state->next_row_id = i64_max(state->next_row_id, highest + 1);
     return OK;

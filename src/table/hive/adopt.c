@@ -122,10 +122,10 @@ static status define(struct delta_draft *draft, struct hive_value table)
     keys = hives = sparks;
     write_spark_schema(table, &sparks);
     if (sparks.size > 0)
-        TRY(delta_parse_buf(&sparks, draft->diag, &a));
+        TRY(json_parse_buf(&sparks, draft->diag, &a));
     if (a == NULL || !has_provider(table, "parquet")) {
         TRY(write_hive_schema(table, &hives, draft->diag));
-        TRY(delta_parse_buf(&hives, draft->diag, &b));
+        TRY(json_parse_buf(&hives, draft->diag, &b));
     }
     /* Another engine may have changed the columns since Spark did. */
     bool is_current =
@@ -191,7 +191,7 @@ static status read_values(struct listing *listing, struct str name, struct diag 
         jw_str(&w, str_is(value, HIVE_NULL_PARTITION) ? STR("") : value);
     }
     jw_end(&w);
-    return delta_parse_buf(&text, diag, &listing->values);
+    return json_parse_buf(&text, diag, &listing->values);
 }
 
 static status add_partition(struct listing *listing, const struct hive_adopted_partition *partition)

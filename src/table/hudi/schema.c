@@ -167,7 +167,8 @@ status hudi_schema_convert(struct str avro, struct arena *arena, struct diag *di
     struct converter self = {arena, diag, .column = STR("(all)")};
     const struct json *schema;
 
-    TRY(delta_blame(delta_parse(avro, arena, diag, &schema), STR("the table's schema"), diag));
+    TRY(delta_blame(json_parse_document(arena, avro, diag, &schema), STR("the table's schema"),
+                    diag));
     buf_init(&self.out, arena, TEXT_BYTES_MAX);
     TRY(convert(&self, schema, STR(""), 0));
     *out = buf_view(&self.out);

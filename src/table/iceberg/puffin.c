@@ -106,14 +106,13 @@ static status read_blob(struct arena *arena, const struct json *json, size_t end
 
 status puffin_open(struct arena *arena, struct str file, struct diag *diag, struct puffin *out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *footer = NULL;
     const struct json *blobs = NULL;
     struct str text;
     size_t end = 0;
     TRY(find_footer(file, diag, &text, &end));
     ASSERT(end >= MAGIC_BYTES && end < file.size);
-    TRY(json_parse(arena, text, &limits, diag, &footer));
+    TRY(json_parse_document(arena, text, diag, &footer));
     TRY(json_need_array(footer, "blobs", "a Puffin file", diag, &blobs));
     *out = (struct puffin){.file = file, .blob_count = json_size(blobs)};
     TRY(ALLOCATE(arena, out->blobs, out->blob_count, diag));

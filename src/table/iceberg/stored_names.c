@@ -9,13 +9,12 @@ status table_stored_names(const struct table *table, struct arena *arena, struct
 {
     struct str mode = table_property(table, "delta.columnMapping.mode");
     struct str mapping = table_property(table, "schema.name-mapping.default");
-    struct json_limits limits = json_limits_document();
 
     *out = NULL;
     if (mapping.size == 0 || table_property(table, "delta-log.enabled").size == 0 ||
         !(str_eq_nocase(mode, STR("name")) || str_eq_nocase(mode, STR("id"))))
         return OK;
-    return json_parse(arena, mapping, &limits, diag, out);
+    return json_parse_document(arena, mapping, diag, out);
 }
 
 const struct json *table_stored_name(const struct json *level, int32_t id, struct str *in_name)

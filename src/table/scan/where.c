@@ -365,7 +365,6 @@ status scan_where_parse(struct arena *arena, struct str text, struct diag *diag,
                         const struct json **out)
 {
     struct where where = {.arena = arena, .diag = diag, .rest = text};
-    struct json_limits limits = json_limits_document();
     struct str json;
     if (text.size > TEXT_BYTES_MAX || !str_is_utf8(text))
         return FAIL(diag, ILLEGAL_ARGUMENT, "a condition must be UTF-8 text of at most %d KiB",
@@ -374,5 +373,5 @@ status scan_where_parse(struct arena *arena, struct str text, struct diag *diag,
     skip_space(&where);
     if (where.rest.size > 0)
         return expected(&where, "AND, OR or its end");
-    return json_parse(arena, json, &limits, diag, out);
+    return json_parse_document(arena, json, diag, out);
 }

@@ -71,8 +71,7 @@ status schema_assign_fresh_ids(struct arena *arena, const struct schema *schema,
     buf_init(&text, arena, SIZE_MAX / 8);
     schema__write(schema, f.ids, 0, &text);
     TRY(buf_finish(&text, "a schema", diag));
-    struct json_limits limits = json_limits_document();
     const struct json *json;
-    TRY(json_parse(arena, buf_view(&text), &limits, diag, &json));
+    TRY(json_parse_document(arena, buf_view(&text), diag, &json));
     return schema_parse(arena, json, diag, out);
 }

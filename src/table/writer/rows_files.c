@@ -47,10 +47,9 @@ static status write_schema(const struct finisher *f, struct str *out)
 static status plan_metrics(struct finisher *f, struct str grown)
 {
     const struct json *json = f->batch->table_schema;
-    struct json_limits limits = json_limits_document();
     struct schema *schema;
     if (grown.size > 0)
-        TRY(json_parse(f->arena, grown, &limits, f->diag, &json));
+        TRY(json_parse_document(f->arena, grown, f->diag, &json));
     TRY(schema_parse(f->arena, json, f->diag, &schema));
     return metrics_plan_create(f->arena, schema, f->batch->options.metadata->properties,
                                f->batch->sort_order, f->diag, &f->plan);

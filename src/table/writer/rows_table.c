@@ -438,7 +438,6 @@ static void overrule(struct rows_node *node, const struct tally *tally)
 
 static status grow_by_counts(struct planner *p)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *type;
     struct buf text;
     TRY(note_times(p, p->table->partition_by, false));
@@ -449,7 +448,7 @@ static status grow_by_counts(struct planner *p)
     buf_init(&text, p->arena, REQUEST_BYTES_MAX);
     write_tally(&p->root, &text);
     TRY(buf_finish(&text, "the fields of a table", p->diag));
-    TRY(json_parse(p->arena, buf_view(&text), &limits, p->diag, &type));
+    TRY(json_parse_document(p->arena, buf_view(&text), p->diag, &type));
     return rows__grow_by_type(&p->schema, type, p->diag);
 }
 

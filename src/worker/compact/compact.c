@@ -174,7 +174,6 @@ static status run_rounds(struct compact_job *job, const struct scope *scope, str
 static status run_pieces(struct compact_job *job, const struct compact_pieces *pieces,
                          struct diag *diag)
 {
-    const struct json_limits limits = json_limits_document();
     struct arena arena;
     status result = OK;
     arena_init(&arena, allocator_heap(), job->task->memory_bytes);
@@ -183,7 +182,7 @@ static status run_pieces(struct compact_job *job, const struct compact_pieces *p
         struct scope scope = {.spent_max =
                                   spent + u64_min(pieces->items[i].bytes_max, UINT64_MAX - spent)};
         worker_task_log(job->task, LOG_INFO, "piece %zu of %zu", i + 1, pieces->count);
-        result = json_parse(&arena, pieces->items[i].partitions, &limits, diag, &scope.partitions);
+        result = json_parse_document(&arena, pieces->items[i].partitions, diag, &scope.partitions);
         if (is_ok(result))
             result = run_rounds(job, &scope, diag);
     }

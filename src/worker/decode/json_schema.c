@@ -204,14 +204,13 @@ static status complete(struct reading *r, struct shape **place)
 status json_schema_shape(struct shape_maker *maker, const struct str *texts,
                          const struct str *names, size_t count, struct shape **out)
 {
-    const struct json_limits limits = json_limits_document();
     struct reading r = {maker, ARENA_ARRAY(maker->arena, const struct json *, count), names, count};
     struct shape *shape = NULL;
     ASSERT(count > 0);
     if (r.files == NULL)
         return FAIL(maker->diag, NOMEM, "could not allocate a schema");
     for (size_t i = 0; i < count; i++)
-        TRY(json_parse(maker->arena, texts[i], &limits, maker->diag, &r.files[i]));
+        TRY(json_parse_document(maker->arena, texts[i], maker->diag, &r.files[i]));
     TRY(read_type(&r, (struct place){r.files[count - 1], r.files[count - 1]}, &shape));
     TRY(complete(&r, &shape));
     *out = shape != NULL && shape->kind == SHAPE_STRUCT ? shape : NULL;

@@ -19,8 +19,7 @@ enum { FILES_MAX = 1000, FILE_TAG = 0x0a };
 
 static status parse(struct shape_maker *maker, struct str text, const struct json **out)
 {
-    const struct json_limits limits = json_limits_document();
-    return json_parse(maker->arena, text, &limits, maker->diag, out);
+    return json_parse_document(maker->arena, text, maker->diag, out);
 }
 
 /* --- JSON --- */

@@ -141,7 +141,6 @@ static status fetch_confluent(struct fetching *f, struct buf *path, struct str n
 /* The answer is the bare text, so it must show its language. */
 static status find_language(struct fetching *f, struct str path, struct str text)
 {
-    const struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
     text = str_trim(text);
     if (text.size == 0 || text.data[0] == '<')
@@ -149,7 +148,7 @@ static status find_language(struct fetching *f, struct str path, struct str text
     f->schema->language = LANGUAGE_PROTOBUF;
     if (text.data[0] != '{' && text.data[0] != '[' && text.data[0] != '"')
         return OK;
-    TRY(json_parse(f->schemas->scratch, text, &limits, f->diag, &json));
+    TRY(json_parse_document(f->schemas->scratch, text, f->diag, &json));
     bool is_json = f->schemas->definition->format == PIPELINE_JSON ||
                    json_get(json, "$schema") != NULL || json_get(json, "properties") != NULL ||
                    str_is(json_text(json, "type"), "object");

@@ -53,7 +53,6 @@ static bool same_key(struct hash128 a, struct hash128 b)
 static status make_shape(struct known_schema *schema, const struct str *texts, size_t count,
                          struct diag *diag)
 {
-    const struct json_limits limits = json_limits_document();
     struct shape_maker maker = {.arena = &schema->arena, .diag = diag};
     if (schema->language == LANGUAGE_PROTOBUF) {
         TRY(proto_shape(&maker, texts, count, &schema->shape));
@@ -61,7 +60,7 @@ static status make_shape(struct known_schema *schema, const struct str *texts, s
     }
     for (size_t i = 0; i < count; i++) {
         const struct json *json = NULL;
-        TRY(json_parse(&schema->arena, texts[i], &limits, diag, &json));
+        TRY(json_parse_document(&schema->arena, texts[i], diag, &json));
         TRY(schema->language == LANGUAGE_AVRO ? avro_shape(&maker, json, &schema->shape)
                                               : connect_shape(&maker, json, &schema->shape));
     }
@@ -192,14 +191,13 @@ status schemas_of_connect(struct schemas *schemas, const struct json *json, stru
 status schemas_keep(struct schemas *schemas, struct str text, struct diag *diag,
                     const struct json **out)
 {
-    const struct json_limits limits = json_limits_document();
     struct hash128 key = hash128(text, 0);
     struct kept_json **bucket = &schemas->kept[key.low % SCHEMAS_KEPT_BUCKETS], *kept = *bucket;
     while (kept != NULL && !same_key(kept->key, key))
         kept = kept->next;
     if (kept == NULL && schemas->kept_arena.used_bytes < SCHEMAS_KEPT_BYTES_MAX) {
         TRY(ALLOCATE(&schemas->kept_arena, kept, 1, diag));
-        TRY(json_parse(&schemas->kept_arena, text, &limits, diag, &kept->json));
+        TRY(json_parse_document(&schemas->kept_arena, text, diag, &kept->json));
         kept->key = key;
         kept->next = *bucket;
         *bucket = kept;

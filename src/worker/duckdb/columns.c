@@ -147,10 +147,9 @@ static status parse_type(struct arena *arena, const struct json *json, unsigned 
 status columns_of_schema(struct arena *arena, struct str schema, struct diag *diag,
                          struct column *out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *json;
     *out = (struct column){.id = COLUMN_NO_ID, .name = STR("of the table")};
-    TRY(json_parse(arena, schema, &limits, diag, &json));
+    TRY(json_parse_document(arena, schema, diag, &json));
     return parse_struct(arena, json, 0, diag, out);
 }
 
@@ -270,9 +269,8 @@ status columns_map_names(struct arena *arena, struct str mapping, struct diag *d
         return FAIL(
             diag, UNSUPPORTED,
             "a data file has no field-ids, and the table has no schema.name-mapping.default");
-    struct json_limits limits = json_limits_document();
     const struct json *json;
-    TRY(json_parse(arena, mapping, &limits, diag, &json));
+    TRY(json_parse_document(arena, mapping, diag, &json));
     map_level(json, root);
     return OK;
 }

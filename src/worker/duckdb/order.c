@@ -150,9 +150,8 @@ static status add_sort_key(struct arena *arena, const struct json *field,
 static status find_sort_keys(struct arena *arena, struct str order, const struct column *table,
                              struct diag *diag, const struct order_key **out, size_t *out_count)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *json, *fields, *field;
-    TRY(json_parse(arena, order, &limits, diag, &json));
+    TRY(json_parse_document(arena, order, diag, &json));
     TRY(json_need_array(json, "fields", "a sort order", diag, &fields));
     struct order_key *keys = ARENA_ARRAY(arena, struct order_key, json_size(fields) + 1);
     if (keys == NULL)

@@ -204,10 +204,9 @@ status project_field(struct arena *arena, const struct column *field, const stru
     }
     const struct json *value = NULL;
     if (constants.size > 0) {
-        struct json_limits limits = json_limits_document();
         struct str key = arena_printf(arena, "%d", field->id);
         const struct json *json;
-        TRY(json_parse(arena, constants, &limits, diag, &json));
+        TRY(json_parse_document(arena, constants, diag, &json));
         value = json_get_str(json, key);
     }
     return write_missing(&p, field, value != NULL ? value : field->initial);

@@ -114,7 +114,6 @@ static void forget_rows(struct ingest *ingest)
 /* Starts over after a conflicting schema change, since new column ids could clash (C3). */
 static status settle_schema(struct attempt *a, struct change *change)
 {
-    const struct json_limits limits = json_limits_document();
     const struct table *before = change->sink->table.metadata, *now = change->head.metadata;
     const struct json *schema;
     if (change->sink->batch == NULL)
@@ -123,7 +122,7 @@ static status settle_schema(struct attempt *a, struct change *change)
         return ingest__start_over(a->ingest, "a table was replaced by another one", a->diag);
     if (change->sink->made.schema.size == 0)
         return OK;
-    TRY(json_parse(a->arena, change->sink->made.schema, &limits, a->diag, &schema));
+    TRY(json_parse_document(a->arena, change->sink->made.schema, a->diag, &schema));
     if (json_equal(json_get(schema, "fields"), json_get(now->schema_json, "fields")))
         return OK;
     if (schema_id(before->schema) != schema_id(now->schema) ||
@@ -161,7 +160,6 @@ static void write_identifiers(const struct schema *schema, const struct json *ke
 static status settle_identifiers(struct attempt *a, struct change *change)
 {
     static const char *const replaced[] = {"identifier-field-ids", "schema-id", NULL};
-    const struct json_limits limits = json_limits_document();
     const struct ingest_sink *sink = change->sink;
     const struct table *now = change->head.metadata;
     const struct json *names, *schema;
@@ -183,7 +181,7 @@ static status settle_identifiers(struct attempt *a, struct change *change)
     jw_put_i64(&w, "schema-id", grows ? schema_id(now->schema) : now->highest_schema_id + 1);
     jw_end(&w);
     TRY(buf_finish(&text, "a schema", a->diag));
-    TRY(json_parse(a->arena, buf_view(&text), &limits, a->diag, &schema));
+    TRY(json_parse_document(a->arena, buf_view(&text), a->diag, &schema));
     change->schema = buf_view(&text);
     /* The catalog may give it the id of an equal older schema. The snapshot needs neither. */
     return grows ? table_with_schema(now, schema, a->arena, a->diag, &change->head.metadata) : OK;
@@ -354,13 +352,12 @@ static void require(struct json_writer *w, const char *type, const char *key, in
 
 static status write_change(struct attempt *a, const struct change *change, struct json_writer *w)
 {
-    const struct json_limits limits = json_limits_document();
     const struct table *before = change->sink->table.metadata;
     const struct json *plain;
     struct str text;
     TRY(snapshot_commit_body(&change->base, change->made.json, STR("main"), a->arena, a->diag,
                              &text));
-    TRY(json_parse(a->arena, text, &limits, a->diag, &plain));
+    TRY(json_parse_document(a->arena, text, a->diag, &plain));
     jw_object(w);
     jw_put_object(w, "identifier");
     jw_put_value(w, "namespace", a->ingest->definition.namespace);

@@ -14,12 +14,11 @@
 status ingest__label(const struct ingest *ingest, const struct ingest_message *message,
                      struct arena *arena, struct diag *diag, struct source_label *out)
 {
-    const struct json_limits limits = json_limits_document();
     const struct json *headers = NULL, *header;
     *out = message->live != NULL ? message->label : (struct source_label){.has_schema = false};
     if (message->live != NULL || !ingest->definition.is_pulsar || message->headers.size == 0)
         return OK;
-    TRY(json_parse(arena, message->headers, &limits, diag, &headers));
+    TRY(json_parse_document(arena, message->headers, diag, &headers));
     for (struct json_iter iter = json_iter(headers); json_next(&iter, NULL, &header);) {
         struct str name = STR(""), value = STR("");
         (void)json_as_str(json_get(header, "key"), &name);
@@ -41,10 +40,9 @@ status ingest__label(const struct ingest *ingest, const struct ingest_message *m
 static status hash_answer(struct str body, struct arena *arena, struct diag *diag, uint64_t *out)
 {
     static const char *const parts[] = {"type", "data", "properties"};
-    const struct json_limits limits = json_limits_document();
     const struct json *answer;
     struct buf text;
-    if (!is_ok(json_parse(arena, body, &limits, NULL, &answer)))
+    if (!is_ok(json_parse_document(arena, body, NULL, &answer)))
         return FAIL(diag, UNAVAILABLE, "Pulsar's answer about a schema is no JSON");
     buf_init(&text, arena, SIZE_MAX);
     for (size_t i = 0; i < COUNTOF(parts); i++)

@@ -235,7 +235,6 @@ status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, str
 status ingest__reject(struct ingest *ingest, const struct ingest_message *message,
                       struct str pipeline, struct str reason, struct diag *diag)
 {
-    const struct json_limits limits = json_limits_document();
     struct ingest_message whole;
     struct ingest_extras extras;
     struct ingest_sink *sink;
@@ -245,7 +244,7 @@ status ingest__reject(struct ingest *ingest, const struct ingest_message *messag
         TRY(ingest__note_schema(ingest, &whole, diag));
     ingest__rejected_extras(&whole, pipeline, reason, (int64_t)ingest__wall_ms(ingest), &extras);
     input.extra_count = extras.count;
-    TRY(json_parse(&ingest->scrap, STR("{}"), &limits, diag, &input.row));
+    TRY(json_parse_document(&ingest->scrap, STR("{}"), diag, &input.row));
     TRY(ingest__sink(ingest, ingest->definition.rejected_table, diag, &sink));
     if (sink->batch == NULL)
         TRY(ingest__begin_batch(ingest, sink, diag));

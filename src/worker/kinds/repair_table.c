@@ -214,7 +214,7 @@ static status make_parent(const struct repair *repair, struct diag *diag, const 
         jw_put_str(&w, totals[i], arena_printf(repair->task->arena, "%" PRId64, values[i]));
     jw_end(&w);
     jw_end(&w);
-    return delta_parse_buf(&text, diag, out);
+    return json_parse_buf(&text, diag, out);
 }
 
 static status commit(struct repair *repair, struct diag *diag)

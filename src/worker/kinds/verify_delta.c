@@ -141,8 +141,8 @@ static bool is_followed(const struct table *table, struct arena *arena)
     struct delta_state state;
     struct diag ignored = {.count = 0};
     return delta_mode_of(table->properties) == DELTA_BY_PATH &&
-           is_ok(
-               delta_parse(json_text(table->properties, DELTA_FOLLOWED), arena, &ignored, &json)) &&
+           is_ok(json_parse_document(arena, json_text(table->properties, DELTA_FOLLOWED), &ignored,
+                                     &json)) &&
            is_ok(delta_state_parse(json, arena, &ignored, &state)) && !state.must_rebuild;
 }
 

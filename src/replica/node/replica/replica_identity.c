@@ -95,11 +95,10 @@ static status parse(struct str text, uint32_t understood, struct arena *arena, s
                     struct replica_identity *out)
 {
     const struct json *json;
-    struct json_limits limits = json_limits_document();
     struct replica_identity identity = {0};
     struct str cluster;
     uint64_t format = 0;
-    bool has_format = is_ok(json_parse(arena, text, &limits, NULL, &json)) &&
+    bool has_format = is_ok(json_parse_document(arena, text, NULL, &json)) &&
                       json_as_u64(json_get(json, "format"), &format);
     if (has_format) /* first: a later format may have other members */
         TRY(cluster_version_check_folder(understood, format, diag));

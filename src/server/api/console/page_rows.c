@@ -43,7 +43,6 @@ static void write_rows(struct visit *visit, const struct json *sample)
 /* NULL: see the visit's refusal. */
 static const struct json *read_sample(struct visit *visit, struct str uuid)
 {
-    const struct json_limits limits = json_limits_document();
     const struct json *sample = NULL;
     struct diag diag = {.count = 0};
     struct str text;
@@ -51,7 +50,7 @@ static const struct json *read_sample(struct visit *visit, struct str uuid)
         visit->previewer, visit_printf(visit, "%.*s", STR_ARG(visit->query.warehouse)).data,
         visit_printf(visit, "%.*s", STR_ARG(visit->query.name)).data, visit->arena, &diag, &text);
     if (is_ok(result))
-        result = json_parse(visit->arena, text, &limits, &diag, &sample);
+        result = json_parse_document(visit->arena, text, &diag, &sample);
     if (is_ok(result) && !str_eq(html_text_at(sample, "table-uuid"), uuid))
         result = FAIL(&diag, UNAVAILABLE, "another table has got this name; load the page again");
     visit->refusal =

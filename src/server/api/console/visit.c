@@ -152,10 +152,9 @@ struct question {
 static void on_answer(void *context, const struct http_local_response *response)
 {
     struct question *question = context;
-    const struct json_limits limits = json_limits_document();
     const struct json *answer = NULL;
     struct str body = response->status_code == 204 ? STR("{}") : response->body;
-    bool is_json = is_ok(json_parse(question->arena, body, &limits, NULL, &answer));
+    bool is_json = is_ok(json_parse_document(question->arena, body, NULL, &answer));
     pthread_mutex_lock(&question->lock);
     question->answer = is_json ? answer : NULL;
     question->code = response->status_code;

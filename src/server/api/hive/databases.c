@@ -38,7 +38,6 @@ static bool is_own_property(struct str name)
 static status load(struct hive_call *self, const struct json **out)
 {
     struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LOAD);
-    struct json_limits limits = json_limits_document();
     struct catalog_response response;
     status result = self->table.database.size == 0 ? (status){STATUS_NO_SUCH_NAMESPACE}
                                                    : hive__check(self, &request);
@@ -54,7 +53,7 @@ static status load(struct hive_call *self, const struct json **out)
                           STR_ARG(str_cut(self->table.database, 200)));
     }
     TRY(result);
-    TRY(json_parse(self->arena, response.json, &limits, self->diag, out));
+    TRY(json_parse_document(self->arena, response.json, self->diag, out));
     *out = json_get(*out, "properties");
     return OK;
 }

@@ -14,10 +14,8 @@ struct buf hive__buf(struct hive_call *self)
 
 status hive__parse(struct hive_call *self, const struct buf *text, const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
-
     TRY(buf_finish(text, "a request", self->diag));
-    return json_parse(self->arena, buf_view(text), &limits, self->diag, out);
+    return json_parse_document(self->arena, buf_view(text), self->diag, out);
 }
 
 int64_t hive__now_s(const struct hive_call *self)

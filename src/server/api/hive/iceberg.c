@@ -24,7 +24,6 @@ status hive__modified(struct hive_call *self, struct str key, struct str is, str
 
 static status read_file(struct hive_call *self, struct str file, struct str *out)
 {
-    struct json_limits limits = json_limits_document();
     struct object_store *store;
 
     TRY(hive__store(self, &store));
@@ -33,7 +32,7 @@ static status read_file(struct hive_call *self, struct str file, struct str *out
     TRY(read);
     if (gzip_is(*out))
         TRY(gzip_inflate(*out, FILE_BYTES_MAX, self->arena, self->diag, out));
-    return json_parse(self->arena, *out, &limits, self->diag, &self->hive.metadata);
+    return json_parse_document(self->arena, *out, self->diag, &self->hive.metadata);
 }
 
 static status name_file(struct hive_call *self, struct hive_value table, struct str *out)

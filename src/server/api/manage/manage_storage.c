@@ -58,7 +58,6 @@ static status present_document(struct manage_call *call, const struct catalog_wa
                                const struct json **out_secret)
 {
     struct arena *arena = call->exchange->arena;
-    struct json_limits limits = json_limits_document();
     struct storage_profile profile;
     struct diag why = {.count = 0};
     struct buf secret;
@@ -78,7 +77,7 @@ static status present_document(struct manage_call *call, const struct catalog_wa
     buf_init(&secret, arena, PROFILE_BYTES_MAX);
     storage_profile_write(&profile, STORAGE_SECRET, &secret);
     TRY(buf_finish(&secret, "a storage profile", &call->diag));
-    if (!is_ok(json_parse(arena, buf_view(&secret), &limits, NULL, out_secret)))
+    if (!is_ok(json_parse_document(arena, buf_view(&secret), NULL, out_secret)))
         return FAIL(&call->diag, INTERNAL, "a storage profile could not be read again");
     return OK;
 }
@@ -86,7 +85,6 @@ static status present_document(struct manage_call *call, const struct catalog_wa
 static status merge(struct manage_call *call, const struct catalog_warehouse *present,
                     const struct json *given, const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *public_part;
     const struct json *secret_part;
     struct json_writer w;
@@ -100,7 +98,7 @@ static status merge(struct manage_call *call, const struct catalog_warehouse *pr
     write_given(&w, given);
     jw_end(&w);
     TRY(buf_finish(&text, "a storage profile", &call->diag));
-    if (!is_ok(json_parse(call->exchange->arena, buf_view(&text), &limits, NULL, out)))
+    if (!is_ok(json_parse_document(call->exchange->arena, buf_view(&text), NULL, out)))
         return FAIL(&call->diag, INVALID, "the storage profile cannot be read");
     return OK;
 }

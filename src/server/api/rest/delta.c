@@ -94,7 +94,7 @@ static status prepare_step(struct api_call *call, struct catalog_delta_step *ste
 
     if (call->delta.has_commit && step->table == 0)
         return run(work, call->new_location, make_ready, "Cannot create the table");
-    TRY(delta_parse(step->metadata, call->exchange->arena, &call->diag, &metadata));
+    TRY(json_parse_document(call->exchange->arena, step->metadata, &call->diag, &metadata));
     struct str location = json_text(metadata, "location");
     if (call->delta.has_commit)
         return run(work, location, make_ready, "Cannot take the Delta commit");
@@ -159,7 +159,7 @@ static status name_metadata(struct work *work)
     (void)jw_members(&w, call->request.body, replaced);
     jw_put_str(&w, replaced[0], location);
     jw_end(&w);
-    return delta_parse_buf(&body, &work->diag, &call->request.body);
+    return json_parse_buf(&body, &work->diag, &call->request.body);
 }
 
 status call__import(struct api_call *call, const struct call_import *import)

@@ -21,11 +21,10 @@ enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
 static status check_not_deleted(struct api_call *call, const struct catalog_warehouse *warehouse,
                                 struct object_store *store, struct arena *arena)
 {
-    struct json_limits limits = json_limits_document();
     struct journal_search search = {.position = STR("")};
     const struct json *metadata = NULL;
     uint64_t bytes = 0;
-    if (!is_ok(json_parse(arena, call->request.metadata_file, &limits, NULL, &metadata)) ||
+    if (!is_ok(json_parse_document(arena, call->request.metadata_file, NULL, &metadata)) ||
         !is_ok(catalog_file_check(arena, warehouse, metadata_current_list(metadata), "", NULL,
                                   &search.file)) ||
         store->ops->size(store, search.file, NULL, &bytes).code != STATUS_NOT_FOUND)

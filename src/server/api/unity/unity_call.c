@@ -15,7 +15,7 @@ struct json_writer *unity__begin(struct unity_call *self)
 
 status unity__send(struct unity_call *self)
 {
-    return delta_parse_buf(&self->text, &self->call.diag, &self->call.request.body);
+    return json_parse_buf(&self->text, &self->call.diag, &self->call.request.body);
 }
 
 status unity__answer(struct unity_call *self)

@@ -12,7 +12,7 @@ static status parse_response(struct unity_call *self, const struct json **out)
 {
     struct api_call *call = &self->call;
 
-    return delta_parse(call->response.json, call->exchange->arena, &call->diag, out);
+    return json_parse_document(call->exchange->arena, call->response.json, &call->diag, out);
 }
 
 static void begin_list(struct unity_call *self, const char *name)

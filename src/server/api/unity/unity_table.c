@@ -15,7 +15,7 @@ static struct str type_of(const struct catalog_delta_log *log)
 static status schema_of(const struct catalog_delta_log *log, struct arena *arena, struct diag *diag,
                         const struct json **out)
 {
-    return delta_parse(json_text(log->state.metadata, "schemaString"), arena, diag, out);
+    return json_parse_document(arena, json_text(log->state.metadata, "schemaString"), diag, out);
 }
 
 /* The protocol travels as properties. */

@@ -95,7 +95,7 @@ static status follow(struct delta_task *task, struct diag *diag)
     const struct table *table;
     const struct json *json;
 
-    TRY(delta_parse(task->metadata, arena, diag, &json));
+    TRY(json_parse_document(arena, task->metadata, diag, &json));
     TRY(table_parse(json, arena, diag, &table));
     TRY(delta_follow(store, table, arena, diag, &task->body, &task->version));
     return delta_exists(store, delta_log_file(store->location, task->version + 1, ".json", arena),
@@ -122,7 +122,7 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
     if (now.mode != work->delta->log.mode || now.state.version != work->delta->log.state.version ||
         !str_eq(now.hudi_state, work->delta->log.hudi_state))
         return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
-    TRY(delta_parse(work->delta->body, context->arena, context->diag, &request.body));
+    TRY(json_parse_document(context->arena, work->delta->body, context->diag, &request.body));
     context->is_maintenance = true;
     status result = catalog_mutate(context, &request, &response);
     context->delta = NULL;
@@ -177,7 +177,7 @@ static status follow_hudi(struct delta_task *task, struct diag *diag)
     const struct table *table;
     const struct json *json;
 
-    TRY(delta_parse(task->metadata, arena, diag, &json));
+    TRY(json_parse_document(arena, task->metadata, diag, &json));
     TRY(table_parse(json, arena, diag, &table));
     TRY(hudi_follow(&task->files.all.base, table, adopts(task->work), arena, diag, &followed));
     task->body = followed.body;

@@ -29,12 +29,11 @@ static struct str uuid_in(struct str bytes)
 status metadata_file_read(struct object_store *store, struct str location, struct arena *arena,
                           struct diag *diag, const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
     struct str bytes;
     TRY(store->ops->read(store, location, FILE_BYTES_MAX, arena, diag, &bytes));
     if (gzip_is(bytes))
         TRY(gzip_inflate(bytes, FILE_BYTES_MAX, arena, diag, &bytes));
-    return json_parse(arena, bytes, &limits, diag, out);
+    return json_parse_document(arena, bytes, diag, out);
 }
 
 status metadata_file_uuid(struct object_store *store, const struct object_entry *entry,

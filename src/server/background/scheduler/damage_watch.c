@@ -41,8 +41,8 @@ static status read_task(struct catalog_context *catalog, uint64_t id, struct che
     TRY(jobs_get_task(&jobs, id, &out->task));
     if (out->task.state != JOBS_DONE || !str_is(out->task.work.kind, "verify-table"))
         return (status){STATUS_NOT_FOUND};
-    TRY(delta_parse(out->task.work.input, catalog->arena, catalog->diag, &input));
-    TRY(delta_parse(out->task.result, catalog->arena, catalog->diag, &out->result));
+    TRY(json_parse_document(catalog->arena, out->task.work.input, catalog->diag, &input));
+    TRY(json_parse_document(catalog->arena, out->task.result, catalog->diag, &out->result));
     if (json_get(out->result, "damaged") == NULL)
         return (status){STATUS_NOT_FOUND};
     TRY(catalog_ident_read(input, "table", "a task", catalog->arena, catalog->diag, &out->ident));

@@ -95,7 +95,6 @@ static status read_page(const struct round *round, bool from_oldest, struct aren
                         struct diag *diag, const struct json **out)
 {
     const struct webhook_sender *webhook_sender = round->webhook_sender;
-    struct json_limits limits = json_limits_document();
     struct kv_snapshot *snapshot = NULL;
     struct catalog_request request = {.op = CATALOG_EVENTS,
                                       .warehouse = round->hook.warehouse_name};
@@ -114,7 +113,7 @@ static status read_page(const struct round *round, bool from_oldest, struct aren
         result = catalog_read(&context, &request, &response);
     kv_snapshot_close(snapshot);
     TRY(result);
-    return json_parse(arena, response.json, &limits, diag, out);
+    return json_parse_document(arena, response.json, diag, out);
 }
 
 /* --- sending --- */
@@ -329,7 +328,6 @@ static bool is_due(const struct webhook_sender *webhook_sender, const struct cat
 /* A copy that lives as long as the round. */
 static bool copy_hook(struct round *round, const struct catalog_webhook *hook)
 {
-    struct json_limits limits = json_limits_document();
     struct buf filter;
     round->hook = *hook;
     struct str *const texts[] = {
@@ -346,7 +344,7 @@ static bool copy_hook(struct round *round, const struct catalog_webhook *hook)
     buf_init(&filter, &round->arena, ARENA_MAX_BYTES);
     json_write(&filter, hook->filter);
     return filter.failed == STATUS_OK &&
-           is_ok(json_parse(&round->arena, buf_view(&filter), &limits, NULL, &round->hook.filter));
+           is_ok(json_parse_document(&round->arena, buf_view(&filter), NULL, &round->hook.filter));
 }
 
 static void start_round(struct webhook_sender *webhook_sender, const struct catalog_webhook *hook)

@@ -78,7 +78,7 @@ static status apply_own(struct table_edit *edit, struct str updates)
     if (updates.size == 0)
         return OK;
     buf_printf(&list, "[%.*s]", STR_ARG(str_from_pos(updates, 1)));
-    TRY(delta_parse_buf(&list, edit->context->diag, &json));
+    TRY(json_parse_buf(&list, edit->context->diag, &json));
     return table__updates_apply(edit, json);
 }
 
@@ -268,7 +268,7 @@ static status open_delta(struct table_edit *edit, enum delta_mode to)
     if (!table__properties_are_changed(edit))
         return OK;
     table__properties_write(edit, &text);
-    return delta_parse_buf(&text, context->diag, &delta->after);
+    return json_parse_buf(&text, context->diag, &delta->after);
 }
 
 status delta__decide(struct table_edit *edit)

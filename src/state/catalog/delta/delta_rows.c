@@ -30,7 +30,8 @@ static status read_state(struct catalog_context *context, uint32_t warehouse, ui
     *out = (struct delta_state){.version = -1};
     if (header->delta_mode == DELTA_BY_PATH) {
         TRY(delta__properties(context, warehouse, table, &json));
-        TRY(delta_parse(json_text(json, DELTA_FOLLOWED), context->arena, context->diag, &json));
+        TRY(json_parse_document(context->arena, json_text(json, DELTA_FOLLOWED), context->diag,
+                                &json));
         return delta_state_parse(json, context->arena, context->diag, out);
     }
     if (header->delta_versions == 0)

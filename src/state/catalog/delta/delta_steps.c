@@ -12,7 +12,7 @@ static status parse_table(const struct catalog_delta_job *job, const struct tabl
 {
     const struct json *json;
 
-    TRY(delta_parse(job->step->metadata, job->scratch, job->diag, &json));
+    TRY(json_parse_document(job->scratch, job->step->metadata, job->diag, &json));
     return table_parse(json, job->scratch, job->diag, out);
 }
 
@@ -27,7 +27,7 @@ static status keep_prepared(const struct catalog_delta_job *job, const struct de
     *kept = *made;
     for (size_t i = 0; i < COUNTOF(values); i++)
         if (*values[i] != NULL)
-            TRY(delta_copy(*values[i], arena, job->diag, values[i]));
+            TRY(json_copy(arena, *values[i], job->diag, values[i]));
     kept->name = arena_copy(arena, made->name);
     kept->updates = arena_copy(arena, made->updates);
     return kept->name.data != NULL && kept->updates.data != NULL ? OK : NO_MEMORY(job->diag);
@@ -78,7 +78,7 @@ static status take_draft(const struct catalog_delta_job *job, struct delta_draft
     made->state = draft->state;
     made->updates = buf_view(&draft->own_updates);
     TRY(keep_prepared(job, made));
-    return delta_parse(buf_view(body), job->arena, job->diag, job->body);
+    return json_parse_document(job->arena, buf_view(body), job->diag, job->body);
 }
 
 /* The client has put version 0 into the log itself. */

@@ -47,7 +47,6 @@ static status each_row(struct choice *choice, struct kv_cursor *cursor, row_fn e
                        struct catalog_expiry *out)
 {
     struct catalog_context *context = choice->context;
-    struct json_limits limits = json_limits_document();
     struct arena arena;
     struct str key;
     struct str value;
@@ -59,7 +58,7 @@ static status each_row(struct choice *choice, struct kv_cursor *cursor, row_fn e
         arena_rewind(&arena, 1 << 16);
         result = kv_next(cursor, context->diag, &key, &value, &found);
         if (is_ok(result) && found)
-            result = json_parse(&arena, value, &limits, context->diag, &row);
+            result = json_parse_document(&arena, value, context->diag, &row);
         if (is_ok(result) && found)
             result = each(choice, &arena, key, row, out);
     }
@@ -290,7 +289,6 @@ static void write_removal(struct buf *text, const char *action, const char *key,
 static status write_updates(struct catalog_context *context, const struct catalog_expiry *expiry,
                             const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
     struct json_writer w;
     struct buf text;
     buf_init(&text, context->arena, TABLE_VALUE_MAX);
@@ -319,7 +317,7 @@ static status write_updates(struct catalog_context *context, const struct catalo
                   expiry->has_checked_specs ? expiry->spec_count : 0);
     buf_str(&text, STR("]}"));
     TRY(buf_finish(&text, "the removal of snapshots", context->diag));
-    return json_parse(context->arena, buf_view(&text), &limits, context->diag, out);
+    return json_parse_document(context->arena, buf_view(&text), context->diag, out);
 }
 
 status catalog_expiry_commit(struct catalog_context *context, struct str warehouse,

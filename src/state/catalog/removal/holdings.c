@@ -71,7 +71,6 @@ typedef status take_row(struct catalog_context *context, struct str key, struct 
 static status each_row(struct catalog_context *context, struct kv_cursor *cursor, take_row *take,
                        struct buf *out)
 {
-    const struct json_limits limits = json_limits_document();
     struct arena arena;
     struct str key;
     struct str value;
@@ -83,7 +82,7 @@ static status each_row(struct catalog_context *context, struct kv_cursor *cursor
         arena_rewind(&arena, 1 << 16);
         result = kv_next(cursor, context->diag, &key, &value, &found);
         if (is_ok(result) && found)
-            result = json_parse(&arena, value, &limits, context->diag, &row);
+            result = json_parse_document(&arena, value, context->diag, &row);
         if (is_ok(result) && found)
             result = take(context, key, value, row, out);
     }

@@ -49,8 +49,7 @@ static enum key_kind files_kind(const struct catalog_drop_job *job)
 static status parse_row(struct arena *arena, struct str row, struct diag *diag,
                         const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
-    return json_parse(arena, row, &limits, diag, out);
+    return json_parse_document(arena, row, diag, out);
 }
 
 /* A property that is true unless it is set. */

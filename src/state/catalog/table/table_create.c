@@ -61,8 +61,7 @@ static status create_schema(struct table_edit *edit, const struct json *body,
 static const struct json *empty_fields(struct catalog_context *context)
 {
     const struct json *json = NULL;
-    struct json_limits limits = json_limits_document();
-    return is_ok(json_parse(context->arena, STR("{\"fields\":[]}"), &limits, context->diag, &json))
+    return is_ok(json_parse_document(context->arena, STR("{\"fields\":[]}"), context->diag, &json))
                ? json
                : NULL;
 }

@@ -70,9 +70,8 @@ struct table_header table__header_initial(void)
 status table__header_parse(struct arena *arena, struct str row, struct diag *diag,
                            struct table_header *out)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
-    TRY(json_parse(arena, row, &limits, diag, &json));
+    TRY(json_parse_document(arena, row, diag, &json));
     struct table_header header = table__header_initial();
     TRY(fields_read(json, &header_fields, false, arena, diag, &header));
     if (header.uuid.size == 0)

@@ -683,13 +683,12 @@ status table__register(struct catalog_context *context, const struct catalog__pl
                        struct str metadata_location, struct str metadata_file, uint64_t old_id,
                        struct catalog_response *out, uint64_t *out_id)
 {
-    struct json_limits limits = json_limits_document();
     struct table_edit *edit = ARENA_NEW(context->arena, struct table_edit);
     struct registration reg = {.edit = edit, .diag = context->diag};
     uint64_t id = 0;
     if (edit == NULL)
         return FAIL(context->diag, NOMEM, "could not register the table: memory budget exhausted");
-    TRY(json_parse(context->arena, metadata_file, &limits, context->diag, &reg.root));
+    TRY(json_parse_document(context->arena, metadata_file, context->diag, &reg.root));
     if (!json_is(reg.root, JSON_OBJECT))
         return FAIL(context->diag, INVALID, "Cannot parse metadata from a non-object");
     TRY(catalog__next_id(context, place->warehouse.id, &id));

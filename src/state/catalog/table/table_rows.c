@@ -87,8 +87,7 @@ status table__append(struct table_edit *edit, const struct key *key, struct str 
 
 status table__fragment(struct catalog_context *context, struct str row, const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
-    return json_parse(context->arena, row, &limits, context->diag, out);
+    return json_parse_document(context->arena, row, context->diag, out);
 }
 
 void table__buf(struct table_edit *edit, struct buf *buf)

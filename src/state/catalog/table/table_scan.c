@@ -41,8 +41,7 @@ static struct key scan_key(const struct catalog_scan_table *table, enum key_part
 static status parse_row(const struct catalog_scan_table *table, struct str row, struct diag *diag,
                         const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
-    return json_parse(table->arena, row, &limits, diag, out);
+    return json_parse_document(table->arena, row, diag, out);
 }
 
 static status get_row(const struct catalog_scan_table *table, const struct key *key,

@@ -60,14 +60,13 @@ static status get_row(struct planner *planner, enum key_part part, int32_t id,
                       const struct json **out)
 {
     struct stream_plan *plan = planner->plan;
-    struct json_limits limits = json_limits_document();
     struct key key = part_key(planner, part);
     struct str row;
     bool found = false;
     key_i32(&key, id);
     TRY(kv_get(plan->reader, key_str(&key), plan->diag, &row, &found));
     *out = NULL;
-    return found ? json_parse(plan->arena, row, &limits, plan->diag, out) : OK;
+    return found ? json_parse_document(plan->arena, row, plan->diag, out) : OK;
 }
 
 /* --- the members --- */
@@ -139,11 +138,10 @@ static status plan_layout(struct planner *planner)
 static status read_scan_planning(struct planner *planner, struct str properties)
 {
     struct stream_plan *plan = planner->plan;
-    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
     if (!plan->with_config || planner->header.metadata_location.size == 0)
         return OK;
-    TRY(json_parse(plan->arena, properties, &limits, plan->diag, &json));
+    TRY(json_parse_document(plan->arena, properties, plan->diag, &json));
     (void)json_as_str(json_get(json, "scan-planning-mode"), &plan->scan_planning);
     return OK;
 }
@@ -213,7 +211,6 @@ static status collect_ordinals(struct planner *planner, struct kv_cursor *cursor
                                struct ordinals *list)
 {
     struct stream_plan *plan = planner->plan;
-    struct json_limits limits = json_limits_document();
     struct str key;
     struct str row;
     bool found = false;
@@ -221,7 +218,7 @@ static status collect_ordinals(struct planner *planner, struct kv_cursor *cursor
     while (found) {
         const struct json *json = NULL;
         int64_t id = 0;
-        TRY(json_parse(plan->arena, row, &limits, plan->diag, &json));
+        TRY(json_parse_document(plan->arena, row, plan->diag, &json));
         TRY(json_need_i64(json, "snapshot-id", "snapshot ref", plan->diag, &id));
         TRY(add_ordinal(planner, id, list));
         TRY(kv_next(cursor, plan->diag, &key, &row, &found));

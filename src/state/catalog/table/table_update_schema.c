@@ -60,7 +60,6 @@ static bool may_be_same(struct str a, struct str b)
 static status look_at_schema(struct schema_search *search, struct arena *arena, int32_t id,
                              struct str row, struct diag *diag)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *json = NULL;
     struct schema *schema = NULL;
     if (id >= search->next_id)
@@ -68,7 +67,7 @@ static status look_at_schema(struct schema_search *search, struct arena *arena, 
     if (search->wanted == NULL || (row.size > SMALL_BYTES && !may_be_same(row, search->text)))
         return OK;
     arena_rewind(arena, 1 << 16);
-    TRY(json_parse(arena, row, &limits, diag, &json));
+    TRY(json_parse_document(arena, row, diag, &json));
     TRY(schema_parse(arena, json, diag, &schema));
     search->found = schema_same(schema, search->wanted);
     search->same_id = id;

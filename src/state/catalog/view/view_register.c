@@ -78,10 +78,9 @@ static status read_extra(struct view *view, const struct json *json)
     size_t count = jw_members(&w, json, known);
     jw_end(&w);
     TRY(buf_finish(&text, what, view->diag));
-    struct json_limits limits = json_limits_document();
     return count == 0
                ? OK
-               : json_parse(view->arena, buf_view(&text), &limits, view->diag, &view->header.extra);
+               : json_parse_document(view->arena, buf_view(&text), view->diag, &view->header.extra);
 }
 
 static status read_header(struct view *view, const struct json *json)
@@ -148,9 +147,8 @@ status view__register(struct catalog_context *context, const struct catalog__pla
                       struct str metadata_location, struct str metadata_file,
                       struct catalog_response *out, uint64_t *out_id)
 {
-    struct json_limits limits = json_limits_document();
     const struct json *json;
-    TRY(json_parse(context->arena, metadata_file, &limits, context->diag, &json));
+    TRY(json_parse_document(context->arena, metadata_file, context->diag, &json));
     struct view view;
     view__init(&view, context->arena, context->diag);
     struct view__edit edit = {.context = context, .place = place, .view = &view};

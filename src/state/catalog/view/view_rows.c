@@ -77,8 +77,7 @@ static status corrupt(struct diag *diag, const char *what)
 
 static status parse_row(struct view *view, struct str value, const struct json **out)
 {
-    struct json_limits limits = json_limits_document();
-    status parsed = json_parse(view->arena, value, &limits, view->diag, out);
+    status parsed = json_parse_document(view->arena, value, view->diag, out);
     return parsed.code == STATUS_INVALID ? corrupt(view->diag, "the JSON") : parsed;
 }
 

@@ -155,8 +155,7 @@ status view__version_with_ids(struct arena *arena, const struct json *version, i
     }
     jw_end(&w);
     TRY(buf_finish(&text, "a view version", diag));
-    struct json_limits limits = json_limits_document();
-    return json_parse(arena, buf_view(&text), &limits, diag, out);
+    return json_parse_document(arena, buf_view(&text), diag, out);
 }
 
 bool view__dialects_kept(const struct json *before, const struct json *now)

@@ -122,7 +122,7 @@ static status set_member(struct delta_job *job, const char *key, const struct bu
     (void)jw_members(&w, job->state.metadata, replaced);
     jw_put_raw(&w, key, buf_view(value));
     jw_end(&w);
-    return delta_parse_buf(&text, job->diag, &job->state.metadata);
+    return json_parse_buf(&text, job->diag, &job->state.metadata);
 }
 
 static status set_schema(struct delta_job *job, const struct delta_columns *old)
@@ -152,7 +152,7 @@ static status begin_metadata(struct delta_job *job)
                ",\"format\":{\"provider\":\"parquet\",\"options\":{}},\"partitionColumns\":[],"
                "\"createdTime\":%" PRId64 "}",
                job->state.timestamp_ms);
-    return delta_parse_buf(&text, job->diag, &job->state.metadata);
+    return json_parse_buf(&text, job->diag, &job->state.metadata);
 }
 
 /* What Delta's writers could not write as Iceberg's readers need it. */
@@ -261,7 +261,7 @@ status delta__write_definition(struct delta_job *job, const struct delta_state *
         buf_clear(&text);
         json_writer_init(&w, &text);
         delta_protocol_write(features, &w);
-        TRY(delta_parse_buf(&text, job->diag, &state->protocol));
+        TRY(json_parse_buf(&text, job->diag, &state->protocol));
         TRY(write_action(job, "protocol", state->protocol));
     }
     if (state->next_row_id == before->next_row_id)

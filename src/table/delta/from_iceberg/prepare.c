@@ -107,8 +107,10 @@ static status check_same_columns(struct delta_job *job, const struct delta_state
                                  const struct delta_state *newest)
 {
     const struct json *read = NULL, *logged = NULL;
-    TRY(delta_parse(json_text(known->metadata, "schemaString"), job->arena, job->diag, &read));
-    TRY(delta_parse(json_text(newest->metadata, "schemaString"), job->arena, job->diag, &logged));
+    TRY(json_parse_document(job->arena, json_text(known->metadata, "schemaString"), job->diag,
+                            &read));
+    TRY(json_parse_document(job->arena, json_text(newest->metadata, "schemaString"), job->diag,
+                            &logged));
     if (json_equal(read, logged))
         return OK;
     return FAIL(
@@ -252,7 +254,7 @@ static status keep_former(struct delta_job *job)
     TRY(buf_finish(&job->former, "the names of dropped columns", job->diag));
     buf_init(&list, job->arena, DELTA_ACTION_BYTES_MAX);
     buf_printf(&list, "[%.*s]", STR_ARG(str_from_pos(buf_view(&job->former), 1)));
-    return delta_parse_buf(&list, job->diag, &job->state.former);
+    return json_parse_buf(&list, job->diag, &job->state.former);
 }
 
 static status write_updates(struct delta_job *job, const struct delta_state *before,

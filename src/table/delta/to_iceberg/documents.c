@@ -71,7 +71,7 @@ static status write_history(const struct delta_draft *draft, struct buf *out)
     buf_init(&list, draft->arena, TEXT_BYTES_MAX);
     buf_printf(&list, "[%.*s]", STR_ARG(str_from_pos(buf_view(&draft->snapshots), 1)));
     TRY(buf_finish(&draft->snapshots, "the snapshots of a table", draft->diag));
-    TRY(delta_parse_buf(&list, draft->diag, &snapshots));
+    TRY(json_parse_buf(&list, draft->diag, &snapshots));
     if (current != NULL)
         buf_printf(out,
                    ",\"current-snapshot-id\":%" PRId64

@@ -66,7 +66,7 @@ static status use_schema(struct delta_draft *draft, const struct schema *schema)
     int32_t id = 0;
     TRY(find_schema_id(draft, schema, &id));
     schema_write(schema, id, &text);
-    TRY(delta_parse_buf(&text, draft->diag, &table->schema_json));
+    TRY(json_parse_buf(&text, draft->diag, &table->schema_json));
     TRY(schema_parse(draft->arena, table->schema_json, draft->diag, &parsed));
     buf_printf(&draft->updates, ",{\"action\":\"add-schema\",\"schema\":%.*s}",
                STR_ARG(buf_view(&text)));
@@ -80,7 +80,7 @@ static status use_schema(struct delta_draft *draft, const struct schema *schema)
         json_write(&all, table->schemas);
     all.size -= all.size > 0;
     buf_printf(&all, "%c%.*s]", all.size > 0 ? ',' : '[', STR_ARG(buf_view(&text)));
-    return delta_parse_buf(&all, draft->diag, &table->schemas);
+    return json_parse_buf(&all, draft->diag, &table->schemas);
 }
 
 static status define_schema(struct delta_draft *draft, bool *out_is_new)
@@ -96,7 +96,7 @@ static status define_schema(struct delta_draft *draft, bool *out_is_new)
         table->next_row_id = 0;
     }
     delta_write_iceberg_schema(&draft->columns, table->schema_json, &text);
-    TRY(delta_parse_buf(&text, draft->diag, &json));
+    TRY(json_parse_buf(&text, draft->diag, &json));
     TRY(schema_parse(draft->arena, json, draft->diag, &schema));
     TRY(schema_validate(schema, table->format_version, draft->diag));
     if (table->schema != NULL && schema_same(table->schema, schema))
@@ -110,7 +110,7 @@ static status define_mapping(struct delta_draft *draft)
     struct buf text = text_of(draft);
     const struct json *mapping;
     delta_write_mapping(&draft->columns, delta_configuration(&draft->state), &text);
-    TRY(delta_parse_buf(&text, draft->diag, &mapping));
+    TRY(json_parse_buf(&text, draft->diag, &mapping));
     if (draft->mapping == NULL || !json_equal(mapping, draft->mapping))
         delta_update_property(DELTA_NAME_MAPPING, buf_view(&text), &draft->own_updates);
     draft->mapping = mapping;
@@ -164,7 +164,7 @@ static status add_spec(struct delta_draft *draft, struct buf *updates)
         buf_byte(&text, '}');
     }
     buf_str(&text, STR("]}"));
-    TRY(delta_parse_buf(&text, draft->diag, &json));
+    TRY(json_parse_buf(&text, draft->diag, &json));
     TRY(spec_parse(draft->arena, json, draft->diag, &spec));
     buf_printf(updates, ",{\"action\":\"add-spec\",\"spec\":%.*s}", STR_ARG(buf_view(&text)));
     specs[table->spec_count] = *spec;
@@ -272,7 +272,7 @@ status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t fo
     json_write_string(&text, folder);
     buf_byte(&text, '}');
     delta_update_property("write.metadata.path", folder, &draft->own_updates);
-    return delta_parse_buf(&text, draft->diag, &draft->table.properties);
+    return json_parse_buf(&text, draft->diag, &draft->table.properties);
 }
 
 void delta_note_info(const struct delta_action *action, struct delta_commit_info *info)

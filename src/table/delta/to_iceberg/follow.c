@@ -156,7 +156,7 @@ status delta_follow(struct delta_store *store, const struct table *table, struct
     struct delta_state state;
     const struct json *json;
     bool is_done = false, is_current = false;
-    TRY(delta_parse(table_property(table, DELTA_FOLLOWED), arena, diag, &json));
+    TRY(json_parse_document(arena, table_property(table, DELTA_FOLLOWED), diag, &json));
     TRY(delta_state_parse(json, arena, diag, &state));
     TRY(delta_draft_open(&draft, table, &state));
     TRY(try_next(&draft, &is_done, &is_current));

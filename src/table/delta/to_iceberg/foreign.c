@@ -27,8 +27,8 @@ status foreign_define(struct delta_draft *draft, struct str schema, struct str p
     buf_printf(&text, "{\"partitionColumns\":%.*s,\"schemaString\":", STR_ARG(partitions));
     json_write_string(&text, schema);
     buf_byte(&text, '}');
-    TRY(delta_parse_buf(&text, draft->diag, &draft->state.metadata));
-    TRY(delta_parse(STR("{\"minReaderVersion\":1,\"minWriterVersion\":2}"), draft->arena,
-                    draft->diag, &draft->state.protocol));
+    TRY(json_parse_buf(&text, draft->diag, &draft->state.metadata));
+    TRY(json_parse_document(draft->arena, STR("{\"minReaderVersion\":1,\"minWriterVersion\":2}"),
+                            draft->diag, &draft->state.protocol));
     return delta__define(draft, &before, out_is_new);
 }

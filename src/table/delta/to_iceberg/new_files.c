@@ -188,7 +188,7 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
     if (known != NULL)
         one->file = *known;
     if (add->vector != NULL)
-        TRY(delta_copy(add->vector, &one->arena, draft->diag, &one->vector));
+        TRY(json_copy(&one->arena, add->vector, draft->diag, &one->vector));
     return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;
 }
 

@@ -129,7 +129,7 @@ static status make_current(struct delta_snapshot *snapshot, struct str text)
     struct json_writer w;
     if (current == NULL)
         return NO_MEMORY(draft->diag);
-    TRY(delta_parse(text, draft->arena, draft->diag, &current->json));
+    TRY(json_parse_document(draft->arena, text, draft->diag, &current->json));
     current->id = snapshot->writer.base.snapshot_id;
     table->current = current;
     table->last_sequence_number = snapshot->writer.sequence_number;

@@ -138,7 +138,6 @@ status ingest__claim_source(struct ingest *ingest, struct ingest_sink *sink, str
 status ingest__identifiers(const struct table *table, struct arena *arena, struct diag *diag,
                            const struct json **out)
 {
-    const struct json_limits limits = json_limits_document();
     struct json_iter ids = json_iter(json_get(table->schema_json, "identifier-field-ids"));
     const struct json *item;
     struct json_writer w;
@@ -152,7 +151,7 @@ status ingest__identifiers(const struct table *table, struct arena *arena, struc
             jw_str(&w, schema_field_by_id(table->schema, id)->full_name);
     jw_end(&w);
     TRY(buf_finish(&text, "the identifier fields", diag));
-    return json_parse(arena, buf_view(&text), &limits, diag, out);
+    return json_parse_document(arena, buf_view(&text), diag, out);
 }
 
 /* The catalog's key of the table; else its identifier fields; else the first event's key. */

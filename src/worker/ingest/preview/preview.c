@@ -61,11 +61,10 @@ static status imagine_table(struct str request, struct arena *arena, struct diag
     static const char *const lists[][2] = {{"schema", "schemas"},
                                            {"partition-spec", "partition-specs"},
                                            {"write-order", "sort-orders"}};
-    const struct json_limits limits = json_limits_document();
     const struct json *asked, *metadata;
     struct json_writer w;
     struct buf text;
-    TRY(json_parse(arena, request, &limits, diag, &asked));
+    TRY(json_parse_document(arena, request, diag, &asked));
     buf_init(&text, arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
@@ -79,7 +78,7 @@ static status imagine_table(struct str request, struct arena *arena, struct diag
     (void)jw_members(&w, asked, NULL);
     jw_end(&w);
     TRY(buf_finish(&text, "a table", diag));
-    TRY(json_parse(arena, buf_view(&text), &limits, diag, &metadata));
+    TRY(json_parse_document(arena, buf_view(&text), diag, &metadata));
     return table_parse(metadata, arena, diag, out);
 }
 
@@ -121,7 +120,6 @@ static status add_message(struct preview *p, struct ingest_sink *sink,
 /* The table is worth seeing even where the data engine is missing. */
 static void write_rows(struct preview *p, struct ingest_sink *sink)
 {
-    const struct json_limits limits = json_limits_document();
     struct str rows[PREVIEW_ROWS] = {{NULL, 0}};
     struct diag why = {.count = 0};
     const struct json *parsed;
@@ -129,7 +127,7 @@ static void write_rows(struct preview *p, struct ingest_sink *sink)
     jw_put_array(p->w, "first-rows");
     /* The engine writes NaN, which is no JSON. Such a row stays a text. */
     for (size_t i = 0; i < PREVIEW_ROWS && rows[i].data != NULL; i++)
-        if (is_ok(json_parse(&sink->arena, rows[i], &limits, NULL, &parsed)))
+        if (is_ok(json_parse_document(&sink->arena, rows[i], NULL, &parsed)))
             jw_raw(p->w, rows[i]);
         else
             jw_str(p->w, rows[i]);
