@@ -15,13 +15,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 /* Its descriptors have the storage type "u", and twenty zeros. */
 #define VECTORS MEMORY_TABLE "/deletion_vector_00000000-0000-0000-0000-000000000000.bin"
 
-static void put(struct delta_store *store, struct str location, struct str bytes)
+static void put(struct foreign_store *store, struct str location, struct str bytes)
 {
-    if (!is_ok(delta_put(store, location, bytes, NULL)))
+    if (!is_ok(foreign_put(store, location, bytes, NULL)))
         ASSERT(false);
 }
 
-static void put_commits(struct delta_store *store, struct str input, struct arena *arena)
+static void put_commits(struct foreign_store *store, struct str input, struct arena *arena)
 {
     const char *vectors = memchr(input.data, 1, input.size);
     int64_t version = 0;

@@ -8,11 +8,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void put(struct delta_store *store, struct str name, struct str bytes, struct arena *arena)
+static void put(struct foreign_store *store, struct str name, struct str bytes, struct arena *arena)
 {
     /* A name may come twice. */
     (void)is_ok(
-        delta_put(store, arena_printf(arena, MEMORY_TABLE "/%.*s", STR_ARG(name)), bytes, NULL));
+        foreign_put(store, arena_printf(arena, MEMORY_TABLE "/%.*s", STR_ARG(name)), bytes, NULL));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -136,7 +136,7 @@ static bool make_ready(struct world *world, struct attempt *attempt)
 
 static void write_as_delta(struct delta_judge *judge, struct attempt *attempt, uint64_t removed)
 {
-    struct delta_store *store = &judge->store.base;
+    struct foreign_store *store = &judge->store.base;
     struct arena *arena = &attempt->arena;
     char uuid[UUID_TEXT_SIZE];
     struct buf text;
@@ -152,7 +152,8 @@ static void write_as_delta(struct delta_judge *judge, struct attempt *attempt, u
     uuid_format(uuid_v4(&store->prng), uuid);
     struct str name =
         arena_printf(arena, "%020" PRId64 ".%.*s.json", judge->ratified, UUID_TEXT_SIZE, uuid);
-    must(delta_put(store, delta_staged_file(store->location, name, arena), buf_view(&text), NULL));
+    must(
+        foreign_put(store, delta_staged_file(store->location, name, arena), buf_view(&text), NULL));
     attempt->work.is_client = attempt->work.has_commit = true;
     attempt->work.commit = (struct delta_staged){judge->ratified, name};
     must(json_parse_document(arena, STR("{\"requirements\":[],\"updates\":[]}"), NULL,
@@ -162,7 +163,7 @@ static void write_as_delta(struct delta_judge *judge, struct attempt *attempt, u
 static status write_as_iceberg(struct delta_judge *judge, struct attempt *attempt,
                                const struct table *table, uint64_t removed)
 {
-    struct delta_store *store = &judge->store.base;
+    struct foreign_store *store = &judge->store.base;
     const struct snapshot_base base = {table, table_current_json(table),
                                        (int64_t)(prng_u64(&store->prng) >> 1 | 1),
                                        table->last_updated_ms, uuid_v4(&store->prng)};
@@ -188,7 +189,7 @@ static status write_as_iceberg(struct delta_judge *judge, struct attempt *attemp
     TRY(snapshot_writer_end(&writer, manifest, NULL));
     TRY(snapshot_writer_finish(&writer, "overwrite", NULL, 0, NULL, &made));
     for (size_t i = 0; i < made.file_count; i++)
-        TRY(delta_put(store, made.files[i].location, made.files[i].bytes, NULL));
+        TRY(foreign_put(store, made.files[i].location, made.files[i].bytes, NULL));
     TRY(snapshot_commit_body(&base, made.json, STR("main"), &attempt->arena, NULL, &body));
     return json_parse_document(&attempt->arena, body, NULL, &attempt->request.body);
 }
@@ -315,9 +316,9 @@ static void publish(struct world *world, struct world_node *node)
         struct str text =
             memory_store_get(&judge->store, delta_staged_file(commit->table, commit->file, &arena));
         delta_judge_published(world, judge, commit->version, text);
-        must(delta_put(&judge->store.base,
-                       delta_log_file(commit->table, commit->version, ".json", &arena), text,
-                       NULL));
+        must(foreign_put(&judge->store.base,
+                         delta_log_file(commit->table, commit->version, ".json", &arena), text,
+                         NULL));
     }
     const struct catalog_version oldest = count > 0 ? jobs[0].version : (struct catalog_version){0};
     arena_deinit(&arena);

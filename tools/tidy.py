@@ -72,7 +72,7 @@ BANNED = [
      ["io/object_store", "io/catalog/renewing_store.c", "server/background/removal/delete_batch.c",
       "server/background/removal/marker.c", "server/background/removal/journal.c",
       "server/background/removal/deleted_orphans.c", "server/api/manage/manage_validate.c",
-      "cli/verbs/verb_doctor.c", "worker/snapshot_commit.c", "io/catalog/delta_files.c"]),
+      "cli/verbs/verb_doctor.c", "worker/snapshot_commit.c", "io/catalog/foreign_files.c"]),
 ]
 
 CODE_NOISE = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'|/\*.*?\*/|//[^\n]*', re.DOTALL)

@@ -5,12 +5,12 @@
  *
  * usage: delta-replay file:///FOLDER
  */
-#include "io/catalog/delta_files.h"
+#include "io/catalog/foreign_files.h"
 #include "table/delta/log.h"
 
 #include <stdio.h>
 
-static status as_it_is(struct delta_files *files, struct str location, struct arena *arena,
+static status as_it_is(struct foreign_files *files, struct str location, struct arena *arena,
                        struct diag *diag, struct str *out)
 {
     (void)files;
@@ -25,7 +25,7 @@ static status count_file(void *context, const struct delta_action *add, struct d
     return OK;
 }
 
-static status replay(struct delta_files *files, struct diag *diag, size_t *out_count)
+static status replay(struct foreign_files *files, struct diag *diag, size_t *out_count)
 {
     const struct delta_reading reading = {&files->base, 1U << DELTA_ADD, .with_stats = true,
                                           .take = count_file, .context = out_count};
@@ -37,15 +37,15 @@ static status replay(struct delta_files *files, struct diag *diag, size_t *out_c
 
 int main(int argc, char **argv)
 {
-    struct delta_files files = {.find = as_it_is};
+    struct foreign_files files = {.find = as_it_is};
     struct diag diag = {0};
     size_t count = 0;
     if (argc != 2)
         return 2;
     status result = object_store_open(str_from(argv[1]), NULL, &diag, &files.store);
     if (is_ok(result)) {
-        delta_files_open(&files, env_linux(), str_from(argv[1]));
-        result = delta_files_close(&files, replay(&files, &diag, &count), &diag);
+        foreign_files_open(&files, env_linux(), str_from(argv[1]));
+        result = foreign_files_close(&files, replay(&files, &diag, &count), &diag);
     }
     if (!is_ok(result))
         (void)fprintf(stderr, "%s\n", diag_message(&diag, result.code));

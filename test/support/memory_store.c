@@ -8,7 +8,7 @@
 #include "table/delta/paths.h"
 #include "table/writer/rows.h"
 
-static struct memory_store *of(struct delta_store *base)
+static struct memory_store *of(struct foreign_store *base)
 {
     return CONTAINER_OF(base, struct memory_store, base);
 }
@@ -37,7 +37,7 @@ struct str memory_store_get(const struct memory_store *store, struct str locatio
     return is_data ? store->data_file : (struct str){NULL, 0};
 }
 
-static status find(struct delta_store *base, struct str location, struct diag *diag,
+static status find(struct foreign_store *base, struct str location, struct diag *diag,
                    struct str *out)
 {
     *out = memory_store_get(of(base), location);
@@ -48,11 +48,11 @@ static status read_whole(struct lake_reader *reader, struct str location, size_t
                          struct arena *arena, struct diag *diag, struct str *out)
 {
     (void)arena;
-    TRY(find(CONTAINER_OF(reader, struct delta_store, reader), location, diag, out));
+    TRY(find(CONTAINER_OF(reader, struct foreign_store, reader), location, diag, out));
     return out->size <= size_max ? OK : FAIL(diag, TOO_LARGE, "the file is too large");
 }
 
-static status read_range(struct delta_store *base, struct str location, uint64_t offset,
+static status read_range(struct foreign_store *base, struct str location, uint64_t offset,
                          size_t size, struct arena *arena, struct diag *diag, struct str *out)
 {
     TRY(find(base, location, diag, out));
@@ -62,7 +62,7 @@ static status read_range(struct delta_store *base, struct str location, uint64_t
     return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
-static status size_of(struct delta_store *base, struct str location, struct diag *diag,
+static status size_of(struct foreign_store *base, struct str location, struct diag *diag,
                       uint64_t *out)
 {
     struct str bytes;
@@ -71,7 +71,7 @@ static status size_of(struct delta_store *base, struct str location, struct diag
     return OK;
 }
 
-static status list(struct delta_store *base, struct str folder, delta_take_entry *take,
+static status list(struct foreign_store *base, struct str folder, foreign_take_entry *take,
                    void *context, struct diag *diag)
 {
     const struct memory_store *store = of(base);
@@ -80,8 +80,8 @@ static status list(struct delta_store *base, struct str folder, delta_take_entry
         if (!str_starts(file.location, folder) || file.location.size == folder.size ||
             file.location.data[folder.size] != '/')
             continue;
-        const struct delta_entry entry = {str_from_pos(file.location, folder.size + 1),
-                                          file.bytes.size, base->now_ms};
+        const struct foreign_entry entry = {str_from_pos(file.location, folder.size + 1),
+                                            file.bytes.size, base->now_ms};
         status taken = take(context, &entry, diag);
         if (!is_ok(taken))
             return taken.code == STATUS_CANCELLED ? OK : taken;
@@ -89,7 +89,7 @@ static status list(struct delta_store *base, struct str folder, delta_take_entry
     return OK;
 }
 
-static status replace(struct delta_store *base, struct str location, struct str bytes,
+static status replace(struct foreign_store *base, struct str location, struct str bytes,
                       struct diag *diag)
 {
     struct memory_store *store = of(base);
@@ -105,8 +105,8 @@ static status replace(struct delta_store *base, struct str location, struct str 
     return OK;
 }
 
-static status put_new(struct delta_store *base, struct str location,
-                      const struct delta_piece *pieces, size_t count, struct diag *diag)
+static status put_new(struct foreign_store *base, struct str location,
+                      const struct foreign_piece *pieces, size_t count, struct diag *diag)
 {
     struct str there = memory_store_get(of(base), location);
     struct buf bytes;
@@ -123,14 +123,14 @@ static status put_new(struct delta_store *base, struct str location,
     return replace(base, location, buf_view(&bytes), diag);
 }
 
-static status keep(struct delta_store *base, struct diag *diag)
+static status keep(struct foreign_store *base, struct diag *diag)
 {
     (void)base;
     (void)diag;
     return OK;
 }
 
-static status remove_files(struct delta_store *base, const struct str *locations, size_t count,
+static status remove_files(struct foreign_store *base, const struct str *locations, size_t count,
                            struct diag *diag)
 {
     struct memory_store *store = of(base);
@@ -144,7 +144,7 @@ static status remove_files(struct delta_store *base, const struct str *locations
     return OK;
 }
 
-static status each(struct delta_store *base, size_t count, delta_each *one, void *context,
+static status each(struct foreign_store *base, size_t count, foreign_each *one, void *context,
                    struct diag *diag)
 {
     (void)base;

@@ -9,7 +9,7 @@
 #define MEMORY_TABLE "file:///lake/t"
 
 struct memory_store {
-    struct delta_store base;
+    struct foreign_store base;
     struct arena arena;
     struct lake_file *files; /* by location */
     size_t count, capacity;

@@ -432,8 +432,8 @@ static status open_background(struct server *server, struct diag *diag)
                             &server->catalog, server->log, diag, &server->api.hive_leftovers));
     TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
                             server->metrics, diag, &server->webhook_sender));
-    TRY(delta_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
-                         &server->delta_watch));
+    TRY(foreign_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
+                           &server->foreign_watch));
     TRY(meter_open(&(struct meter_config){server->env, server->node, server->stores, server->loads,
                                           &server->catalog, server->log,
                                           server->config->meter_every_ms},
@@ -719,7 +719,7 @@ void server_close(struct server *server)
     rebases_close(server->api.rebases);
     meter_close(server->meter);
     maintenance_close(server->maintenance);
-    delta_watch_close(server->delta_watch);
+    foreign_watch_close(server->foreign_watch);
     scheduler_close(server->scheduler);
     hive_leftovers_close(server->api.hive_leftovers);
     webhook_sender_close(server->webhook_sender);

@@ -32,7 +32,7 @@ struct server {
     struct maintenance *maintenance;
     struct loads *loads;
     struct meter *meter;
-    struct delta_watch *delta_watch;
+    struct foreign_watch *foreign_watch;
     struct pool *pool;
     struct body_cache *bodies;
     struct catalog_options catalog;

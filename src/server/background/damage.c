@@ -76,11 +76,11 @@ void damage_check_delta_log(struct log *log, struct env *env, struct object_stor
         state.mode == DELTA_OFF || !is_ok(catalog_delta_find(&context, state.uuid, &table)) ||
         table.id != version->object_id || table.warehouse.id != version->warehouse)
         return;
-    struct delta_table_files files = {.all.store = store, .warehouse = &table.warehouse};
-    status listed = delta_table_files_open(&files, env, commit->table, &ignored);
+    struct foreign_table_files files = {.all.store = store, .warehouse = &table.warehouse};
+    status listed = foreign_table_files_open(&files, env, commit->table, &ignored);
     if (is_ok(listed))
         listed = delta_log_list(&files.all.base, arena, &ignored, &listing);
-    if (is_ok(delta_files_close(&files.all, listed, &ignored)) && listing.oldest < 0)
+    if (is_ok(foreign_files_close(&files.all, listed, &ignored)) && listing.oldest < 0)
         damage_report(log, table.warehouse.name, &table.ident,
                       arena_printf(arena,
                                    "its Delta log lacks the commits before version %" PRId64

@@ -111,7 +111,7 @@ static status read_text(struct reader *reader, struct str text, struct diag *dia
 static status read_in_pieces(struct reader *reader, struct str location, struct arena *arena,
                              struct diag *diag)
 {
-    struct delta_store *store = reader->reading->store;
+    struct foreign_store *store = reader->reading->store;
     size_t piece = PIECE_BYTES;
     uint64_t size = 0;
     struct str text;
@@ -132,14 +132,14 @@ static status read_in_pieces(struct reader *reader, struct str location, struct 
 static status read_json(const struct delta_reading *reading, struct str location,
                         bool follows_sidecars, struct diag *diag)
 {
-    struct delta_store *store = reading->store;
+    struct foreign_store *store = reading->store;
     struct reader reader = {.reading = reading, .follows_sidecars = follows_sidecars};
     struct arena arena;
     struct str text;
     if (location.data == NULL)
         return NO_MEMORY(diag);
-    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
-    arena_init(&reader.arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    arena_init(&reader.arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = store->reader.read(&store->reader, location, PIECE_BYTES, &arena, diag, &text);
     if (is_ok(result)) {
         result = read_text(&reader, text, diag);
@@ -149,7 +149,7 @@ static status read_json(const struct delta_reading *reading, struct str location
     }
     arena_deinit(&reader.arena);
     arena_deinit(&arena);
-    return delta_blame(result, location, diag);
+    return foreign_blame(result, location, diag);
 }
 
 status delta_read_commit(const struct delta_reading *reading, struct str location,
@@ -161,10 +161,10 @@ status delta_read_commit(const struct delta_reading *reading, struct str locatio
 status delta_read_lines(const struct delta_reading *reading, struct str text, struct diag *diag)
 {
     struct reader reader = {.reading = reading};
-    arena_init(&reader.arena, reading->store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&reader.arena, reading->store->allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = read_text(&reader, text, diag);
     arena_deinit(&reader.arena);
-    return delta_blame(result, STR("a Delta commit"), diag);
+    return foreign_blame(result, STR("a Delta commit"), diag);
 }
 
 /* --- Parquet --- */
@@ -224,7 +224,7 @@ static status read_columns(struct reader *reader, struct str location, struct ar
     struct parquet_node root;
     uint64_t size = 0;
     TRY(reading->store->size(reading->store, location, diag, &size));
-    struct delta_source source = delta_source_of(reading->store, location, size);
+    struct foreign_source source = foreign_source_of(reading->store, location, size);
     TRY(parquet_open_source(&source.base, arena, diag, &file));
     TRY(parquet_tree(&file, arena, diag, &root));
     for (enum delta_kind kind = 0; kind <= DELTA_SIDECAR; kind++) {
@@ -250,12 +250,12 @@ static status read_parquet(const struct delta_reading *reading, struct str locat
 {
     struct reader reader = {.reading = reading, .follows_sidecars = follows_sidecars};
     struct arena arena;
-    arena_init(&arena, reading->store->allocator, DELTA_ARENA_BYTES_MAX);
-    arena_init(&reader.arena, reading->store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, reading->store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    arena_init(&reader.arena, reading->store->allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = read_columns(&reader, location, &arena, diag);
     arena_deinit(&reader.arena);
     arena_deinit(&arena);
-    return delta_blame(result, location, diag);
+    return foreign_blame(result, location, diag);
 }
 
 status delta_read_checkpoint(const struct delta_reading *reading, struct str location,

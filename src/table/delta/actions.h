@@ -34,7 +34,7 @@ struct delta_action {
 };
 
 struct delta_reading {
-    struct delta_store *store;
+    struct foreign_store *store;
     unsigned kinds;  /* a bit for each kind that `take` gets */
     bool with_stats; /* false: the actions of checkpoints lack statistics and tags */
     /* Whether the add or remove of this file is wanted. NULL: all are. */

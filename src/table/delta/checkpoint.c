@@ -40,14 +40,15 @@ static const char action_schema[] = STRUCT(
 /* clang-format on */
 
 struct checkpoint {
-    struct delta_store *store;
+    struct foreign_store *store;
     const struct delta_state *state;
-    struct delta_columns columns; /* the children of the root are in the order of enum delta_kind */
+    struct foreign_columns
+        columns; /* the children of the root are in the order of enum delta_kind */
     struct rows_batch *batch;
     uint64_t actions, files;
 };
 
-bool delta_remove_is_young(const struct delta_store *store, const struct delta_state *state,
+bool delta_remove_is_young(const struct foreign_store *store, const struct delta_state *state,
                            const struct json *removal)
 {
     return json_i64_or(removal, "deletionTimestamp", 0) >
@@ -64,7 +65,7 @@ static bool write_parsed_stats(const struct json *add, struct buf *out)
 }
 
 /* Leaves out the members that a checkpoint does not have. */
-static void write_known(const struct delta_column *column, const struct json *value,
+static void write_known(const struct foreign_column *column, const struct json *value,
                         struct buf *out)
 {
     if (column->type.kind != SCHEMA_STRUCT || !json_is(value, JSON_OBJECT)) {
@@ -73,7 +74,7 @@ static void write_known(const struct delta_column *column, const struct json *va
     }
     size_t start = out->size;
     for (size_t i = 0; i < column->child_count; i++) {
-        const struct delta_column *child = &column->children[i];
+        const struct foreign_column *child = &column->children[i];
         const struct json *member = json_get_str(value, child->name);
         size_t mark = out->size;
         buf_str(out, mark == start ? STR("{\"") : STR(",\""));
@@ -92,7 +93,7 @@ static void write_known(const struct delta_column *column, const struct json *va
 static status add_action(void *context, const struct delta_action *action, struct diag *diag)
 {
     struct checkpoint *checkpoint = context;
-    struct delta_store *store = checkpoint->store;
+    struct foreign_store *store = checkpoint->store;
     struct rows_input input = {.row = NULL};
     struct buf text;
     bool is_removed = json_bool_or(action->body, "removed", false);
@@ -116,7 +117,7 @@ static status add_action(void *context, const struct delta_action *action, struc
 static status describe(struct checkpoint *checkpoint, struct arena *arena, struct diag *diag,
                        const struct table **out)
 {
-    struct delta_binding binding = {.schema = NULL};
+    struct foreign_binding binding = {.schema = NULL};
     const struct json *json;
     struct buf text;
     buf_init(&text, arena, DELTA_ACTION_BYTES_MAX);
@@ -125,12 +126,12 @@ static status describe(struct checkpoint *checkpoint, struct arena *arena, struc
     buf_byte(&text, '}');
     TRY(json_parse_buf(&text, diag, &json));
     TRY(delta_columns_parse(json, arena, diag, &checkpoint->columns));
-    TRY(delta_columns_bind(&checkpoint->columns, &binding, arena->allocator, diag));
+    TRY(foreign_columns_bind(&checkpoint->columns, &binding, arena->allocator, diag));
     buf_clear(&text);
     buf_str(&text, STR("{\"format-version\":2,\"location\":\"-\",\"default-spec-id\":0,"
                        "\"partition-specs\":[{\"spec-id\":0,\"fields\":[]}],\"properties\":{"
                        "\"write.parquet.row-group-size-bytes\":\"16777216\"},\"schemas\":["));
-    delta_write_iceberg_schema(&checkpoint->columns, NULL, &text);
+    foreign_write_iceberg_schema(&checkpoint->columns, NULL, &text);
     buf_str(&text, STR("]}"));
     TRY(json_parse_buf(&text, diag, &json));
     return table_parse(json, arena, diag, out);
@@ -138,13 +139,13 @@ static status describe(struct checkpoint *checkpoint, struct arena *arena, struc
 
 static status store_files(struct checkpoint *checkpoint, struct arena *arena, struct diag *diag)
 {
-    struct delta_store *store = checkpoint->store;
+    struct foreign_store *store = checkpoint->store;
     int64_t version = checkpoint->state->version;
     struct rows_made made;
     TRY(rows_finish(checkpoint->batch, uuid_v4(&store->prng), diag, &made));
     ASSERT(made.file_count == 1);
     const struct rows_file *file = &made.files[0];
-    struct delta_piece *pieces = ARENA_ARRAY(arena, struct delta_piece, file->piece_count);
+    struct foreign_piece *pieces = ARENA_ARRAY(arena, struct foreign_piece, file->piece_count);
     struct str location = delta_log_file(store->location, version, ".checkpoint.parquet", arena);
     struct str hint =
         arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
@@ -165,7 +166,7 @@ static status store_files(struct checkpoint *checkpoint, struct arena *arena, st
     return store->replace(store, hint, text, diag);
 }
 
-status delta_checkpoint_write(struct delta_store *store, const struct delta_segment *segment,
+status delta_checkpoint_write(struct foreign_store *store, const struct delta_segment *segment,
                               const struct delta_state *state, struct arena *arena,
                               struct diag *diag, uint64_t *out_actions)
 {

@@ -23,7 +23,7 @@ struct known {
     const struct json *entry; /* of the name mapping; may be NULL */
 };
 struct binder {
-    struct delta_binding *binding;
+    struct foreign_binding *binding;
     bool is_mapped;
     struct id_set names;  /* a parent's id and a name: struct known */
     struct id_set owners; /* an id: the hash128 of the same */
@@ -82,25 +82,25 @@ static status learn_all(struct binder *binder)
     return OK;
 }
 
-static status bind_known(struct binder *binder, struct delta_column *parent)
+static status bind_known(struct binder *binder, struct foreign_column *parent)
 {
-    struct delta_binding *binding = binder->binding;
+    struct foreign_binding *binding = binder->binding;
     for (size_t i = 0; i < parent->child_count; i++) {
-        struct delta_column *column = &parent->children[i];
+        struct foreign_column *column = &parent->children[i];
         struct hash128 name = name_key(parent->id, column->physical);
         const struct known *known = parent->id < 0 ? NULL : id_set_find(&binder->names, name);
-        bool is_taken = id_set_find(&binder->owners, id_key(column->delta_id)) != NULL;
-        if (column->delta_id > ID_MAX)
+        bool is_taken = id_set_find(&binder->owners, id_key(column->given_id)) != NULL;
+        if (column->given_id > ID_MAX)
             return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a Delta column has an id above %d",
                         ID_MAX);
-        if (column->delta_id != 0 && (known != NULL ? known->id != column->delta_id : is_taken)) {
+        if (column->given_id != 0 && (known != NULL ? known->id != column->given_id : is_taken)) {
             binding->has_other_ids = true;
             return FAIL(binder->diag, ILLEGAL_ARGUMENT,
                         "column mapping gives the column %.*s the id %d, and Iceberg has other ids "
                         "for the table's columns",
-                        STR_ARG(str_cut(column->name, 100)), column->delta_id);
+                        STR_ARG(str_cut(column->name, 100)), column->given_id);
         }
-        column->id = known != NULL ? known->id : column->delta_id != 0 ? column->delta_id : -1;
+        column->id = known != NULL ? known->id : column->given_id != 0 ? column->given_id : -1;
         column->names = known != NULL ? json_get(known->entry, "fields") : NULL;
         binding->last_column_id = (int32_t)i64_max(binding->last_column_id, column->id);
         TRY(bind_known(binder, column));
@@ -108,11 +108,11 @@ static status bind_known(struct binder *binder, struct delta_column *parent)
     return OK;
 }
 
-static status bind_new(struct binder *binder, struct delta_column *parent, bool takes_all)
+static status bind_new(struct binder *binder, struct foreign_column *parent, bool takes_all)
 {
     int32_t *last = &binder->binding->last_column_id;
     for (size_t i = 0; i < parent->child_count; i++) {
-        struct delta_column *column = &parent->children[i];
+        struct foreign_column *column = &parent->children[i];
         if (column->id < 0 && (takes_all || parent->type.kind == SCHEMA_STRUCT)) {
             if (*last >= ID_MAX)
                 return FAIL(binder->diag, ILLEGAL_ARGUMENT, "the table has used up its field ids");
@@ -124,8 +124,8 @@ static status bind_new(struct binder *binder, struct delta_column *parent, bool 
     return OK;
 }
 
-status delta_columns_bind(struct delta_columns *columns, struct delta_binding *binding,
-                          struct allocator *allocator, struct diag *diag)
+status foreign_columns_bind(struct foreign_columns *columns, struct foreign_binding *binding,
+                            struct allocator *allocator, struct diag *diag)
 {
     struct binder binder = {binding,
                             columns->is_mapped,
@@ -146,7 +146,7 @@ out:
 
 /* --- the name mapping --- */
 
-int32_t delta_mapped_id(const struct json *names, struct str name)
+int32_t foreign_mapped_id(const struct json *names, struct str name)
 {
     const struct json *entry, *one;
     struct str text;
@@ -167,17 +167,17 @@ static void write_entry(struct buf *out, int32_t id, struct str name)
 }
 
 /* Keeps the entries of dropped columns, for old snapshots and so that no id is used twice. */
-static void write_former(const struct delta_column *parent, struct buf *out)
+static void write_former(const struct foreign_column *parent, struct buf *out)
 {
     const struct json *entry;
     size_t at = 0;
     for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry); at++) {
         int64_t id = json_i64_or(entry, "field-id", 0);
         struct str name = STR("");
-        if (id <= 0 || id > ID_MAX || delta_child_with_id(parent, (int32_t)id, at) != NULL)
+        if (id <= 0 || id > ID_MAX || foreign_child_with_id(parent, (int32_t)id, at) != NULL)
             continue;
         (void)json_as_str(json_at(json_get(entry, "names"), 0), &name);
-        const struct delta_column *heir = delta_child_named(parent, name, 0);
+        const struct foreign_column *heir = foreign_child_named(parent, name, 0);
         if (heir != NULL && str_eq(heir->physical, name))
             continue;
         buf_byte(out, ',');
@@ -187,7 +187,7 @@ static void write_former(const struct delta_column *parent, struct buf *out)
 
 /* Hive writes all names in lower case. Hudi, Hive and Arrow have their own names for a list's
  * element (footers.c). */
-static void write_other_names(const struct delta_column *parent, struct str name, struct buf *out)
+static void write_other_names(const struct foreign_column *parent, struct str name, struct buf *out)
 {
     size_t end = --out->size;
     if (parent->type.kind == SCHEMA_LIST) {
@@ -206,17 +206,17 @@ static void write_other_names(const struct delta_column *parent, struct str name
     buf_byte(out, ']');
 }
 
-static void write_entries(const struct delta_column *parent, bool is_foreign, struct buf *out)
+static void write_entries(const struct foreign_column *parent, bool is_hive_style, struct buf *out)
 {
     buf_byte(out, '[');
     for (size_t i = 0; i < parent->child_count; i++) {
-        const struct delta_column *column = &parent->children[i];
+        const struct foreign_column *column = &parent->children[i];
         write_entry(out, column->id, column->physical);
-        if (is_foreign && out->failed == STATUS_OK)
+        if (is_hive_style && out->failed == STATUS_OK)
             write_other_names(parent, column->physical, out);
         if (column->child_count > 0) {
             buf_str(out, STR(",\"fields\":"));
-            write_entries(column, is_foreign, out);
+            write_entries(column, is_hive_style, out);
             buf_byte(out, ']');
         }
         buf_byte(out, '}');
@@ -224,7 +224,7 @@ static void write_entries(const struct delta_column *parent, bool is_foreign, st
     write_former(parent, out);
 }
 
-void delta_write_mapping(const struct delta_columns *columns, const struct json *configuration,
+void delta_write_mapping(const struct foreign_columns *columns, const struct json *configuration,
                          struct buf *out)
 {
     /* PyIceberg fails on a column of a file that has no id. */
@@ -234,11 +234,11 @@ void delta_write_mapping(const struct delta_columns *columns, const struct json 
     const struct str of_hudi[HIDDEN_COUNT] = {
         STR("_hoodie_commit_time"),    STR("_hoodie_commit_seqno"), STR("_hoodie_record_key"),
         STR("_hoodie_partition_path"), STR("_hoodie_file_name"),    STR("_hoodie_operation")};
-    const struct str *hidden = columns->is_foreign ? of_hudi : of_delta;
-    write_entries(&columns->root, columns->is_foreign, out);
+    const struct str *hidden = columns->is_hive_style ? of_hudi : of_delta;
+    write_entries(&columns->root, columns->is_hive_style, out);
     for (size_t i = 0; i < HIDDEN_COUNT; i++) {
-        int32_t known = delta_mapped_id(columns->root.names, hidden[i]);
-        if (hidden[i].size == 0 || delta_child_named(&columns->root, hidden[i], 0) != NULL ||
+        int32_t known = foreign_mapped_id(columns->root.names, hidden[i]);
+        if (hidden[i].size == 0 || foreign_child_named(&columns->root, hidden[i], 0) != NULL ||
             (known > 0 && known <= ID_MAX))
             continue;
         write_entry(out, HIDDEN_FIRST + (int32_t)i, hidden[i]);
@@ -249,14 +249,14 @@ void delta_write_mapping(const struct delta_columns *columns, const struct json 
 
 /* --- the schema --- */
 
-static const char *required(const struct delta_column *column)
+static const char *required(const struct foreign_column *column)
 {
     return column->is_nullable ? "false" : "true";
 }
 
-static void write_type(const struct delta_column *column, struct buf *out)
+static void write_type(const struct foreign_column *column, struct buf *out)
 {
-    const struct delta_column *inner = column->children;
+    const struct foreign_column *inner = column->children;
     if (column->type.kind == SCHEMA_LIST) {
         buf_printf(out, "{\"type\":\"list\",\"element-id\":%d,\"element-required\":%s,\"element\":",
                    inner->id, required(inner));
@@ -283,24 +283,24 @@ static void write_type(const struct delta_column *column, struct buf *out)
         }
         buf_byte(out, ']');
     } else {
-        delta_write_iceberg_type(column->type, out);
+        foreign_write_iceberg_type(column->type, out);
         return;
     }
     buf_byte(out, '}');
 }
 
-static bool has_required(const struct delta_column *parent, int32_t id)
+static bool has_required(const struct foreign_column *parent, int32_t id)
 {
     for (size_t i = 0; parent->type.kind == SCHEMA_STRUCT && i < parent->child_count; i++) {
-        const struct delta_column *column = &parent->children[i];
+        const struct foreign_column *column = &parent->children[i];
         if (!column->is_nullable && (column->id == id || has_required(column, id)))
             return true;
     }
     return false;
 }
 
-void delta_write_iceberg_schema(const struct delta_columns *columns, const struct json *before,
-                                struct buf *out)
+void foreign_write_iceberg_schema(const struct foreign_columns *columns, const struct json *before,
+                                  struct buf *out)
 {
     const struct json *identifiers = json_get(before, "identifier-field-ids"), *item;
     bool keeps = json_size(identifiers) > 0;

@@ -27,7 +27,7 @@ static const struct {
              {"variant", "variant", SCHEMA_VARIANT},
              {"void", "unknown", SCHEMA_UNKNOWN}};
 
-void delta_write_iceberg_type(struct lake_type type, struct buf *out)
+void foreign_write_iceberg_type(struct lake_type type, struct buf *out)
 {
     size_t i = 0;
     if (type.kind == SCHEMA_DECIMAL) {
@@ -40,14 +40,14 @@ void delta_write_iceberg_type(struct lake_type type, struct buf *out)
 }
 
 struct parser {
-    struct delta_columns *columns;
+    struct foreign_columns *columns;
     struct arena *arena;
     struct diag *diag;
     size_t count;
     const struct json *nested_ids; /* of the nearest field above */
 };
 
-static status refuse(const struct parser *parser, const struct delta_column *column,
+static status refuse(const struct parser *parser, const struct foreign_column *column,
                      const char *why)
 {
     return FAIL(parser->diag, ILLEGAL_ARGUMENT, "the Delta column %.*s %s",
@@ -69,9 +69,9 @@ static bool parse_decimal(struct str text, struct lake_type *out)
     return true;
 }
 
-static status parse_leaf(struct parser *parser, struct str text, struct delta_column *column)
+static status parse_leaf(struct parser *parser, struct str text, struct foreign_column *column)
 {
-    column->delta_type = text;
+    column->spark_type = text;
     for (size_t i = 0; i < COUNTOF(types); i++) {
         if (!str_is(text, types[i].delta))
             continue;
@@ -87,7 +87,7 @@ static status parse_leaf(struct parser *parser, struct str text, struct delta_co
                 STR_ARG(str_cut(column->name, NAME_SHOWN)), STR_ARG(str_cut(text, NAME_SHOWN)));
 }
 
-static status note_rule(struct parser *parser, const struct delta_column *column)
+static status note_rule(struct parser *parser, const struct foreign_column *column)
 {
     static const char *const rules[][2] = {
         {"delta.invariants", "has an invariant"},
@@ -104,23 +104,23 @@ static status note_rule(struct parser *parser, const struct delta_column *column
 }
 
 static status parse_type(struct parser *parser, const struct json *type, struct str path,
-                         unsigned depth, struct delta_column *column);
+                         unsigned depth, struct foreign_column *column);
 
 static status parse_field(struct parser *parser, const struct json *field, unsigned depth,
-                          struct delta_column *column)
+                          struct foreign_column *column)
 {
     const struct json *above = parser->nested_ids;
-    *column = (struct delta_column){.name = json_text(field, "name"),
-                                    .is_nullable = true,
-                                    .metadata = json_get(field, "metadata")};
+    *column = (struct foreign_column){.name = json_text(field, "name"),
+                                      .is_nullable = true,
+                                      .metadata = json_get(field, "metadata")};
     column->physical = column->name;
     (void)json_as_bool(json_get(field, "nullable"), &column->is_nullable);
     if (column->name.size == 0)
         return FAIL(parser->diag, ILLEGAL_ARGUMENT, "a Delta column has no name");
     if (parser->columns->is_mapped) {
         column->physical = json_text(column->metadata, "delta.columnMapping.physicalName");
-        (void)json_as_i32(json_get(column->metadata, "delta.columnMapping.id"), &column->delta_id);
-        if (column->physical.size == 0 || column->delta_id <= 0)
+        (void)json_as_i32(json_get(column->metadata, "delta.columnMapping.id"), &column->given_id);
+        if (column->physical.size == 0 || column->given_id <= 0)
             return refuse(parser, column, "lacks its physical name or a positive id");
         parser->nested_ids = json_get(column->metadata, "delta.columnMapping.nested.ids");
     }
@@ -132,23 +132,23 @@ static status parse_field(struct parser *parser, const struct json *field, unsig
 
 /* An element, key or value. Only tables with icebergCompat give them ids. */
 static status parse_inner(struct parser *parser, const struct json *type, struct str path,
-                          unsigned depth, struct delta_column *column)
+                          unsigned depth, struct foreign_column *column)
 {
     column->physical = column->name;
     TRY(TEXT_PRINTF(parser->arena, path, parser->diag, "%.*s.%.*s", STR_ARG(path),
                     STR_ARG(column->name)));
-    (void)json_as_i32(json_get_str(parser->nested_ids, path), &column->delta_id);
-    if (column->delta_id < 0)
+    (void)json_as_i32(json_get_str(parser->nested_ids, path), &column->given_id);
+    if (column->given_id < 0)
         return refuse(parser, column, "has a negative id");
     return parse_type(parser, type, path, depth, column);
 }
 
 static status parse_type(struct parser *parser, const struct json *type, struct str path,
-                         unsigned depth, struct delta_column *column)
+                         unsigned depth, struct foreign_column *column)
 {
     const struct json *fields = json_get(type, "fields"), *field;
     struct str kind = json_text(type, "type"), text;
-    if (++parser->count > DELTA_COLUMNS_MAX || depth++ > DELTA_DEPTH_MAX)
+    if (++parser->count > FOREIGN_COLUMNS_MAX || depth++ > FOREIGN_DEPTH_MAX)
         return refuse(parser, column, "is beyond 100,000 columns, or nested deeper than 30");
     if (json_as_str(type, &text))
         return parse_leaf(parser, text, column);
@@ -160,20 +160,20 @@ static status parse_type(struct parser *parser, const struct json *type, struct 
     if (column->type.kind == SCHEMA_STRUCT &&
         (!json_is(fields, JSON_ARRAY) || json_size(fields) == 0))
         return refuse(parser, column, "has no known type, or no fields");
-    struct delta_column *children =
-        ARENA_ARRAY(parser->arena, struct delta_column, json_size(fields) + 2);
+    struct foreign_column *children =
+        ARENA_ARRAY(parser->arena, struct foreign_column, json_size(fields) + 2);
     if ((column->children = children) == NULL)
         return NO_MEMORY(parser->diag);
     if (column->type.kind == SCHEMA_LIST) {
         column->child_count = 1;
-        children[0] = (struct delta_column){.name = STR("element"), .is_nullable = true};
+        children[0] = (struct foreign_column){.name = STR("element"), .is_nullable = true};
         (void)json_as_bool(json_get(type, "containsNull"), &children[0].is_nullable);
         return parse_inner(parser, json_get(type, "elementType"), path, depth, &children[0]);
     }
     if (column->type.kind == SCHEMA_MAP) {
         column->child_count = 2;
-        children[0] = (struct delta_column){.name = STR("key")};
-        children[1] = (struct delta_column){.name = STR("value"), .is_nullable = true};
+        children[0] = (struct foreign_column){.name = STR("key")};
+        children[1] = (struct foreign_column){.name = STR("value"), .is_nullable = true};
         (void)json_as_bool(json_get(type, "valueContainsNull"), &children[1].is_nullable);
         TRY(parse_inner(parser, json_get(type, "keyType"), path, depth, &children[0]));
         return parse_inner(parser, json_get(type, "valueType"), path, depth, &children[1]);
@@ -185,14 +185,14 @@ static status parse_type(struct parser *parser, const struct json *type, struct 
 
 static status parse_partitions(struct parser *parser, const struct json *names)
 {
-    struct delta_columns *columns = parser->columns;
+    struct foreign_columns *columns = parser->columns;
     const struct json *item;
     if (json_size(names) > PARTITION_FIELDS_MAX)
         return FAIL(parser->diag, ILLEGAL_ARGUMENT, "a Delta table has too many partition columns");
     TRY(ALLOCATE(parser->arena, columns->partitions, json_size(names) + 1, parser->diag));
     for (struct json_iter iter = json_iter(names); json_next(&iter, NULL, &item);) {
-        struct delta_column *column = columns->root.children;
-        struct delta_column *end = column + columns->root.child_count;
+        struct foreign_column *column = columns->root.children;
+        struct foreign_column *end = column + columns->root.child_count;
         struct str name = STR("");
         (void)json_as_str(item, &name);
         while (column < end && !str_eq_nocase(column->name, name))
@@ -209,21 +209,22 @@ static status parse_partitions(struct parser *parser, const struct json *names)
 }
 
 status delta_columns_parse(const struct json *metadata, struct arena *arena, struct diag *diag,
-                           struct delta_columns *out)
+                           struct foreign_columns *out)
 {
     const struct json *configuration = json_get(metadata, "configuration"), *schema, *value;
     struct str mode = json_text(configuration, "delta.columnMapping.mode"), key;
     struct str provider = json_text(json_get(metadata, "format"), "provider");
     struct parser parser = {out, arena, diag};
-    *out = (struct delta_columns){.root.name = STR("(all)"), .rule = STR("")};
+    *out = (struct foreign_columns){.root.name = STR("(all)"), .rule = STR("")};
     out->is_mapped_by_id = str_eq_nocase(mode, STR("id"));
     out->is_mapped = out->is_mapped_by_id || str_eq_nocase(mode, STR("name"));
     out->allows_missing_ids =
-        str_eq_nocase(json_text(configuration, DELTA_MISSING_IDS), STR("true"));
+        str_eq_nocase(json_text(configuration, FOREIGN_MISSING_IDS), STR("true"));
     if (provider.size > 0 && !str_eq_nocase(provider, STR("parquet")))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the files of the Delta table are not Parquet");
-    TRY(delta_blame(json_parse_document(arena, json_text(metadata, "schemaString"), diag, &schema),
-                    STR("the schemaString"), diag));
+    TRY(foreign_blame(
+        json_parse_document(arena, json_text(metadata, "schemaString"), diag, &schema),
+        STR("the schemaString"), diag));
     TRY(parse_type(&parser, schema, STR(""), 0, &out->root));
     if (out->root.type.kind != SCHEMA_STRUCT)
         return FAIL(diag, ILLEGAL_ARGUMENT, "the schema of the Delta table is no struct");
@@ -236,22 +237,22 @@ status delta_columns_parse(const struct json *metadata, struct arena *arena, str
                : parse_partitions(&parser, json_get(metadata, "partitionColumns"));
 }
 
-const struct delta_column *delta_child_named(const struct delta_column *parent, struct str physical,
-                                             size_t hint)
+const struct foreign_column *foreign_child_named(const struct foreign_column *parent,
+                                                 struct str physical, size_t hint)
 {
     for (size_t i = 0; i < parent->child_count; i++) {
-        const struct delta_column *child = &parent->children[(hint + i) % parent->child_count];
+        const struct foreign_column *child = &parent->children[(hint + i) % parent->child_count];
         if (str_eq_nocase(child->physical, physical))
             return child;
     }
     return NULL;
 }
 
-const struct delta_column *delta_child_with_id(const struct delta_column *parent, int32_t id,
-                                               size_t hint)
+const struct foreign_column *foreign_child_with_id(const struct foreign_column *parent, int32_t id,
+                                                   size_t hint)
 {
     for (size_t i = 0; i < parent->child_count; i++) {
-        const struct delta_column *child = &parent->children[(hint + i) % parent->child_count];
+        const struct foreign_column *child = &parent->children[(hint + i) % parent->child_count];
         if (child->id == id)
             return child;
     }

@@ -9,62 +9,62 @@
  */
 #include "table/delta/state.h"
 
-enum { DELTA_DEPTH_MAX = 30, DELTA_COLUMNS_MAX = 100000 };
+enum { FOREIGN_DEPTH_MAX = 30, FOREIGN_COLUMNS_MAX = 100000 };
 /* With column mapping, Spark gives ids to a file's fields, but not to what is in lists and maps. */
-#define DELTA_MISSING_IDS "tarn.allowMissingFieldIds"
+#define FOREIGN_MISSING_IDS "tarn.allowMissingFieldIds"
 
-struct delta_column {
+struct foreign_column {
     struct str name, physical; /* "element", "key" and "value" in lists and maps */
     struct lake_type type;     /* Iceberg's */
-    struct str delta_type;     /* of a leaf: "short" */
+    struct str spark_type;     /* of a leaf: "short" */
     bool is_nullable, is_partition;
-    int32_t delta_id;            /* that column mapping gives it; 0: none */
+    int32_t given_id;            /* that column mapping gives it; 0: none */
     const struct json *metadata; /* of a struct's field */
-    struct delta_column *children;
+    struct foreign_column *children;
     size_t child_count;
-    /* Set by delta_columns_bind. */
+    /* Set by foreign_columns_bind. */
     int32_t id;
     const struct json *names; /* the name mapping of its children, before this schema */
 };
-struct delta_columns {
-    struct delta_column root;
+struct foreign_columns {
+    struct foreign_column root;
     bool is_mapped, is_mapped_by_id;
     bool allows_missing_ids;
-    bool is_foreign;                        /* of a Hudi or Hive table (to_iceberg/foreign.h) */
-    bool has_variant;                       /* or another type that needs format version 3 */
-    const struct delta_column **partitions; /* in the order of partitionColumns */
+    bool is_hive_style;                       /* of a Hudi or Hive table (to_iceberg/foreign.h) */
+    bool has_variant;                         /* or another type that needs format version 3 */
+    const struct foreign_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;
     struct str rule; /* a constraint that tarn cannot check, in words; empty: there is none */
 };
 
 /* From the body of a metaData action, which must outlive the result. ILLEGAL_ARGUMENT, NOMEM. */
 status delta_columns_parse(const struct json *metadata, struct arena *arena, struct diag *diag,
-                           struct delta_columns *out);
+                           struct foreign_columns *out);
 /* `hint` is where the child is likely to be. NULL: there is none. */
-const struct delta_column *delta_child_named(const struct delta_column *parent, struct str physical,
-                                             size_t hint);
-const struct delta_column *delta_child_with_id(const struct delta_column *parent, int32_t id,
-                                               size_t hint);
+const struct foreign_column *foreign_child_named(const struct foreign_column *parent,
+                                                 struct str physical, size_t hint);
+const struct foreign_column *foreign_child_with_id(const struct foreign_column *parent, int32_t id,
+                                                   size_t hint);
 /* The name of a leaf's type in Iceberg's schemas, as a JSON string. */
-void delta_write_iceberg_type(struct lake_type type, struct buf *out);
+void foreign_write_iceberg_type(struct lake_type type, struct buf *out);
 
 /* --- column_ids.c --- */
 
-struct delta_binding {
+struct foreign_binding {
     const struct schema *schema; /* Iceberg's current one; NULL: the table is new */
     const struct json *mapping;  /* its name mapping; may be NULL */
     int32_t last_column_id;      /* rises with new columns */
     bool has_other_ids;          /* the failure: column mapping contradicts the known ids */
 };
 /* Gives each column its id. ILLEGAL_ARGUMENT, NOMEM. */
-status delta_columns_bind(struct delta_columns *columns, struct delta_binding *binding,
-                          struct allocator *allocator, struct diag *diag);
+status foreign_columns_bind(struct foreign_columns *columns, struct foreign_binding *binding,
+                            struct allocator *allocator, struct diag *diag);
 /* Writes the name mapping of bound columns. `configuration` names the hidden columns of files. */
-void delta_write_mapping(const struct delta_columns *columns, const struct json *configuration,
+void delta_write_mapping(const struct foreign_columns *columns, const struct json *configuration,
                          struct buf *out);
 /* The id that a list of a name mapping gives to a name; 0: none. */
-int32_t delta_mapped_id(const struct json *names, struct str name);
+int32_t foreign_mapped_id(const struct json *names, struct str name);
 /* Writes Iceberg's schema. It keeps the identifier fields of `before`, which may be NULL, if it
  * still has them. */
-void delta_write_iceberg_schema(const struct delta_columns *columns, const struct json *before,
-                                struct buf *out);
+void foreign_write_iceberg_schema(const struct foreign_columns *columns, const struct json *before,
+                                  struct buf *out);

@@ -6,8 +6,9 @@
 
 enum { KEPT_BYTES = 1 << 16 };
 
-status delta_each_entry(struct delta_store *store, const struct manifest_file *line,
-                        bool with_metrics, delta_take_file *take, void *context, struct diag *diag)
+status foreign_each_entry(struct foreign_store *store, const struct manifest_file *line,
+                          bool with_metrics, foreign_take_file *take, void *context,
+                          struct diag *diag)
 {
     struct arena bytes, one;
     struct data_reader *reader = NULL;
@@ -17,8 +18,8 @@ status delta_each_entry(struct delta_store *store, const struct manifest_file *l
     status result = OK;
     if (!found)
         return OK;
-    arena_init(&bytes, store->allocator, DELTA_ARENA_BYTES_MAX);
-    arena_init(&one, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&bytes, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    arena_init(&one, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     TRY_OUT(result, snapshot_read_manifest(&store->reader, line, &bytes, diag, &file));
     TRY_OUT(result, data_reader_open(&bytes, file, line, diag, &reader));
     data_reader_guess_ages(reader);
@@ -29,7 +30,7 @@ status delta_each_entry(struct delta_store *store, const struct manifest_file *l
         TRY_OUT(result, data_reader_next(reader, &one, diag, &entry, &found));
         if (!found)
             break;
-        struct str key = delta_key_of_location(store->location, entry.file.path, &one);
+        struct str key = foreign_key_of_location(store->location, entry.file.path, &one);
         if (entry.status_of != MANIFEST_DELETED)
             result = key.data == NULL ? NO_MEMORY(diag) : take(context, &entry, key);
     }
@@ -37,5 +38,5 @@ out:
     data_reader_close(reader);
     arena_deinit(&one);
     arena_deinit(&bytes);
-    return delta_blame(result, line->path, diag);
+    return foreign_blame(result, line->path, diag);
 }

@@ -6,6 +6,7 @@
 #include "table/delta/paths.h"
 
 /* The entry and the key are borrowed during the call. */
-typedef status delta_take_file(void *context, const struct data_entry *entry, struct str key);
-status delta_each_entry(struct delta_store *store, const struct manifest_file *line,
-                        bool with_metrics, delta_take_file *take, void *context, struct diag *diag);
+typedef status foreign_take_file(void *context, const struct data_entry *entry, struct str key);
+status foreign_each_entry(struct foreign_store *store, const struct manifest_file *line,
+                          bool with_metrics, foreign_take_file *take, void *context,
+                          struct diag *diag);

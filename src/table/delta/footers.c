@@ -10,8 +10,8 @@
 #include "table/parquet/format.h"
 
 struct check {
-    const struct delta_columns *columns;
-    const struct delta_footer *footer;
+    const struct foreign_columns *columns;
+    const struct foreign_footer *footer;
     struct parquet_column *leaves;
     bool has_ids;
     struct diag *diag;
@@ -34,7 +34,7 @@ static bool has_ids(const struct parquet_node *node)
     return false;
 }
 
-static bool is_logical_name(const struct delta_column *parent, struct str name)
+static bool is_logical_name(const struct foreign_column *parent, struct str name)
 {
     for (size_t i = 0; i < parent->child_count; i++)
         if (str_eq_nocase(parent->children[i].name, name))
@@ -51,15 +51,16 @@ static bool is_lower_case(struct str name)
 }
 
 /* *out is NULL for a column that the table does not have. */
-static status find_field(const struct check *check, const struct delta_column *parent,
+static status find_field(const struct check *check, const struct foreign_column *parent,
                          const struct parquet_node *node, size_t at,
-                         const struct delta_column **out)
+                         const struct foreign_column **out)
 {
-    const struct delta_column *by_name = delta_child_named(parent, node->name, at);
-    bool is_exact = by_name != NULL && (str_eq(by_name->physical, node->name) ||
-                                        (check->columns->is_foreign && is_lower_case(node->name)));
-    int32_t mapped = is_exact ? by_name->id : delta_mapped_id(parent->names, node->name);
-    *out = delta_child_with_id(parent, check->has_ids ? node->field_id : mapped, at);
+    const struct foreign_column *by_name = foreign_child_named(parent, node->name, at);
+    bool is_exact =
+        by_name != NULL && (str_eq(by_name->physical, node->name) ||
+                            (check->columns->is_hive_style && is_lower_case(node->name)));
+    int32_t mapped = is_exact ? by_name->id : foreign_mapped_id(parent->names, node->name);
+    *out = foreign_child_with_id(parent, check->has_ids ? node->field_id : mapped, at);
     if (check->columns->is_mapped_by_id && check->has_ids && !check->footer->is_new)
         return OK;
     if (check->footer->is_new && by_name == NULL && mapped == 0 &&
@@ -133,7 +134,7 @@ static bool has_ancient_values(const struct parquet_file *file, size_t column)
     return false;
 }
 
-static status check_leaf(const struct check *check, const struct delta_column *column,
+static status check_leaf(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node)
 {
     const struct parquet_file *file = &check->footer->file;
@@ -142,7 +143,7 @@ static status check_leaf(const struct check *check, const struct delta_column *c
     if (!has_type(leaf, column->type.kind) ||
         (leaf->logical == PARQUET_DECIMAL && leaf->scale != (int32_t)column->type.scale))
         return refuse(check, node,
-                      check->columns->is_foreign
+                      check->columns->is_hive_style
                           ? "has a type that Iceberg cannot read as the table's. Rewrite the file"
                           : "has a type that Iceberg cannot read as the table's. If the column was "
                             "widened, rewrite the files with Delta's REORG or OPTIMIZE");
@@ -169,7 +170,7 @@ static bool has_only(struct parquet_chunk chunk, const struct avro_datum *value)
 }
 
 /* Hive's readers take the partition's value, and some of Iceberg's that of the file. */
-static status check_partition(const struct check *check, const struct delta_column *column,
+static status check_partition(const struct check *check, const struct foreign_column *column,
                               const struct parquet_node *node)
 {
     const struct parquet_file *file = &check->footer->file;
@@ -187,7 +188,7 @@ static status check_partition(const struct check *check, const struct delta_colu
                             "Rewrite the file");
 }
 
-static status check_node(const struct check *check, const struct delta_column *column,
+static status check_node(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node);
 
 static bool lacks_inner_id(const struct parquet_node *node)
@@ -206,7 +207,7 @@ static bool has_mapped_element(const struct parquet_node *list)
            (str_is(group, "list") && (str_is(name, "element") || str_is(name, "item")));
 }
 
-static status check_inner(const struct check *check, const struct delta_column *column,
+static status check_inner(const struct check *check, const struct foreign_column *column,
                           const struct parquet_node *node)
 {
     if (node->field_id >= 0 && node->field_id != column->id)
@@ -214,15 +215,15 @@ static status check_inner(const struct check *check, const struct delta_column *
     return check_node(check, column, node);
 }
 
-static status check_node(const struct check *check, const struct delta_column *column,
+static status check_node(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node)
 {
     if (check->has_ids && lacks_inner_id(node) && !check->columns->allows_missing_ids)
         return refuse(check, node,
                       "is a list or map without field ids inside, which Iceberg's readers get "
                       "wrong until a compaction. To go on all the same, give the Delta table the "
-                      "property " DELTA_MISSING_IDS "=true");
-    if (check->columns->is_foreign && column->type.kind == SCHEMA_LIST &&
+                      "property " FOREIGN_MISSING_IDS "=true");
+    if (check->columns->is_hive_style && column->type.kind == SCHEMA_LIST &&
         !(node->kind == PARQUET_LIST && has_mapped_element(node)))
         return refuse(check, node, "is no list in a form that all readers know. Rewrite the file");
     if (column->type.kind == SCHEMA_LIST && node->kind == PARQUET_LIST)
@@ -232,12 +233,12 @@ static status check_node(const struct check *check, const struct delta_column *c
         return check_inner(check, &column->children[1], &node->children[0].children[1]);
     }
     for (size_t i = 0; column->type.kind == SCHEMA_STRUCT && i < node->child_count; i++) {
-        const struct delta_column *child = NULL;
+        const struct foreign_column *child = NULL;
         TRY(find_field(check, column, &node->children[i], i, &child));
         if (child != NULL)
             TRY(check_node(check, child, &node->children[i]));
     }
-    if (column->is_partition && check->columns->is_foreign)
+    if (column->is_partition && check->columns->is_hive_style)
         return check_partition(check, column, node);
     if (column->is_partition || node->is_repeated || column->type.kind == SCHEMA_VARIANT ||
         (column->type.kind == SCHEMA_STRUCT && node->kind == PARQUET_STRUCT))
@@ -247,10 +248,10 @@ static status check_node(const struct check *check, const struct delta_column *c
                : refuse(check, node, "has another type in the table. Rewrite the file");
 }
 
-static status open_file(struct delta_store *store, struct delta_footer *footer, struct arena *arena,
-                        struct diag *diag)
+static status open_file(struct foreign_store *store, struct foreign_footer *footer,
+                        struct arena *arena, struct diag *diag)
 {
-    struct delta_source source = delta_source_of(store, footer->location, footer->size_bytes);
+    struct foreign_source source = foreign_source_of(store, footer->location, footer->size_bytes);
     status opened = parquet_open_source(&source.base, arena, diag, &footer->file);
     if (opened.code != STATUS_INVALID && opened.code != STATUS_CORRUPT)
         return opened;
@@ -264,11 +265,11 @@ static status open_file(struct delta_store *store, struct delta_footer *footer, 
     return parquet_open_source(&source.base, arena, diag, &footer->file);
 }
 
-status delta_footer_read(struct delta_store *store, const struct delta_columns *columns,
-                         struct delta_footer *footer, struct arena *arena, struct diag *diag)
+status foreign_footer_read(struct foreign_store *store, const struct foreign_columns *columns,
+                           struct foreign_footer *footer, struct arena *arena, struct diag *diag)
 {
     struct parquet_file *file = &footer->file;
-    TRY(delta_blame(open_file(store, footer, arena, diag), footer->location, diag));
+    TRY(foreign_blame(open_file(store, footer, arena, diag), footer->location, diag));
     TRY(parquet_tree(file, arena, diag, &footer->root));
     struct check check = {columns, footer,
                           ARENA_ARRAY(arena, struct parquet_column, file->column_count + 1),

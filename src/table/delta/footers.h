@@ -6,17 +6,17 @@
 #include "table/delta/columns.h"
 
 /* So many footers are read side by side. */
-enum { DELTA_BATCH = 64 };
+enum { FOREIGN_BATCH = 64 };
 
-struct delta_footer {
+struct foreign_footer {
     struct str location;
     uint64_t size_bytes; /* as the table has it; corrected unless `is_new` */
     bool is_new;         /* its writer is committing it, so all readers must get it right */
     bool has_old_times;  /* the Delta log says so; a column of INT96 has no bounds */
-    const struct avro_datum *partition; /* its values, for a table that `is_foreign` */
+    const struct avro_datum *partition; /* its values, for a table that `is_hive_style` */
     struct parquet_file file; /* the result: its columns have their ids in the table, or -1 */
     struct parquet_node root;
 };
 /* ILLEGAL_ARGUMENT: it names the file and the column. NOT_FOUND, NOMEM. */
-status delta_footer_read(struct delta_store *store, const struct delta_columns *columns,
-                         struct delta_footer *footer, struct arena *arena, struct diag *diag);
+status foreign_footer_read(struct foreign_store *store, const struct foreign_columns *columns,
+                           struct foreign_footer *footer, struct arena *arena, struct diag *diag);

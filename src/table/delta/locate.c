@@ -13,7 +13,7 @@
 enum { MANIFESTS_AT_ONCE = 8, HASH_BYTES = sizeof(uint64_t), KEPT_BYTES = 1 << 16 };
 
 struct search {
-    struct delta_store *store;
+    struct foreign_store *store;
     const struct manifest_file *lines;
     bool *may_have;
     struct str wanted;                /* sorted hashes */
@@ -52,13 +52,13 @@ static bool has_wanted(const void *context, struct str listed)
 }
 
 /* Keys are relative to the table's location, so two tables cannot share the hashes. */
-static struct hash128 cache_key(const struct delta_store *store, const struct manifest_file *line)
+static struct hash128 cache_key(const struct foreign_store *store, const struct manifest_file *line)
 {
     return hash128(line->path, hash128(store->location, (uint64_t)line->length_bytes).low);
 }
 
 struct hashing {
-    struct delta_store *store;
+    struct foreign_store *store;
     struct diag *diag;
     struct arena scratch; /* for one delete file */
     struct buf hashes;
@@ -71,10 +71,10 @@ static status take_deleted_row(void *context, struct str path, uint64_t row, str
     (void)row;
     if (str_eq(path, buf_view(&hashing->last_path)))
         return OK;
-    struct str key = delta_key_of_location(hashing->store->location, path, &hashing->scratch);
+    struct str key = foreign_key_of_location(hashing->store->location, path, &hashing->scratch);
     if (key.data == NULL)
         return NO_MEMORY(diag);
-    add_hash(&hashing->hashes, delta_key_id(key));
+    add_hash(&hashing->hashes, foreign_key_id(key));
     buf_clear(&hashing->last_path);
     buf_str(&hashing->last_path, path);
     return buf_finish(&hashing->last_path, "the path of a data file", diag);
@@ -86,34 +86,34 @@ static status take_file(void *context, const struct data_entry *entry, struct st
     const struct data_file *file = &entry->file;
     /* A delete file counts too, so that no manifest has an empty list, which the cache would
      * drop. */
-    add_hash(&hashing->hashes, delta_key_id(key));
+    add_hash(&hashing->hashes, foreign_key_id(key));
     if (file->content != MANIFEST_FILE_POSITION_DELETES)
         return OK;
     arena_rewind(&hashing->scratch, KEPT_BYTES);
     struct str only = data_path_named(file);
     if (only.data != NULL)
         return take_deleted_row(hashing, only, 0, hashing->diag);
-    struct delta_source source =
-        delta_source_of(hashing->store, file->path, (uint64_t)file->size_bytes);
-    return delta_blame(position_file_read(&source.base, take_deleted_row, hashing,
-                                          &hashing->scratch, hashing->diag),
-                       file->path, hashing->diag);
+    struct foreign_source source =
+        foreign_source_of(hashing->store, file->path, (uint64_t)file->size_bytes);
+    return foreign_blame(position_file_read(&source.base, take_deleted_row, hashing,
+                                            &hashing->scratch, hashing->diag),
+                         file->path, hashing->diag);
 }
 
 static status read_manifest(void *context, size_t index, struct diag *diag)
 {
     struct search *search = context;
-    struct delta_store *store = search->store;
+    struct foreign_store *store = search->store;
     const struct manifest_file *line = &search->lines[search->unread[index]];
     struct arena arena;
     struct hashing hashing = {store, diag};
     status result = OK;
-    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
-    arena_init(&hashing.scratch, store->allocator, DELTA_ARENA_BYTES_MAX);
-    buf_init(&hashing.last_path, &arena, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    arena_init(&hashing.scratch, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    buf_init(&hashing.last_path, &arena, FOREIGN_ARENA_BYTES_MAX);
     buf_init(&hashing.hashes, &arena, (size_t)ID_SET_MAX * HASH_BYTES);
-    TRY_OUT(result, delta_each_entry(store, line, line->content == MANIFEST_DELETES, take_file,
-                                     &hashing, diag));
+    TRY_OUT(result, foreign_each_entry(store, line, line->content == MANIFEST_DELETES, take_file,
+                                       &hashing, diag));
     TRY_OUT(result, sort_hashes(&hashing.hashes, diag));
     search->may_have[search->unread[index]] = has_wanted(search, buf_view(&hashing.hashes));
     if (store->cache_put != NULL)
@@ -126,7 +126,7 @@ out:
 
 static status search_all(struct search *search, size_t count, struct diag *diag)
 {
-    struct delta_store *store = search->store;
+    struct foreign_store *store = search->store;
     for (size_t i = 0; i < count; i++) {
         const struct manifest_file *line = &search->lines[i];
         bool *may_have = &search->may_have[i];
@@ -143,14 +143,14 @@ static status search_all(struct search *search, size_t count, struct diag *diag)
     return OK;
 }
 
-status delta_locate(struct delta_store *store, const struct id_set *files,
-                    const struct manifest_file *lines, size_t count, struct diag *diag,
-                    bool *may_have)
+status foreign_locate(struct foreign_store *store, const struct id_set *files,
+                      const struct manifest_file *lines, size_t count, struct diag *diag,
+                      bool *may_have)
 {
     struct search search = {.store = store, .lines = lines};
     struct arena arena;
     struct buf wanted;
-    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     buf_init(&wanted, &arena, (size_t)ID_SET_MAX * HASH_BYTES);
     for (size_t i = 0; i < files->count; i++)
         add_hash(&wanted, id_set_id_at(files, i));
@@ -163,15 +163,15 @@ status delta_locate(struct delta_store *store, const struct id_set *files,
     return result;
 }
 
-status delta_locate_deletes(struct delta_store *store, const struct id_set *files,
-                            const struct manifest_file *lines, size_t count, struct arena *arena,
-                            struct diag *diag, bool *out_any)
+status foreign_locate_deletes(struct foreign_store *store, const struct id_set *files,
+                              const struct manifest_file *lines, size_t count, struct arena *arena,
+                              struct diag *diag, bool *out_any)
 {
     bool *may_have;
     TRY(ALLOCATE(arena, may_have, count + 1, diag));
     for (size_t i = 0; i < count; i++)
         may_have[i] = lines[i].content == MANIFEST_DELETES;
-    TRY(delta_locate(store, files, lines, count, diag, may_have));
+    TRY(foreign_locate(store, files, lines, count, diag, may_have));
     *out_any = false;
     for (size_t i = 0; i < count; i++)
         *out_any |= may_have[i];

@@ -11,13 +11,13 @@
 #include "base/id_set.h"
 #include "table/delta/paths.h"
 
-/* `files` is a set by delta_key_id. On entry, `may_have` says for each manifest whether to search
+/* `files` is a set by foreign_key_id. On entry, `may_have` says for each manifest whether to search
  * it. On return, it is false for each manifest that has none of the files. Hashes can collide, so
  * the caller reads the remaining manifests. */
-status delta_locate(struct delta_store *store, const struct id_set *files,
-                    const struct manifest_file *lines, size_t count, struct diag *diag,
-                    bool *may_have);
+status foreign_locate(struct foreign_store *store, const struct id_set *files,
+                      const struct manifest_file *lines, size_t count, struct diag *diag,
+                      bool *may_have);
 /* Whether any delete file of these manifests may name one of the files. */
-status delta_locate_deletes(struct delta_store *store, const struct id_set *files,
-                            const struct manifest_file *lines, size_t count, struct arena *arena,
-                            struct diag *diag, bool *out_any);
+status foreign_locate_deletes(struct foreign_store *store, const struct id_set *files,
+                              const struct manifest_file *lines, size_t count, struct arena *arena,
+                              struct diag *diag, bool *out_any);

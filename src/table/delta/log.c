@@ -13,7 +13,7 @@ enum { PART_DIGITS = 10, HINT_BYTES_MAX = 16 << 20, KEPT_BYTES = 1 << 16 };
 /* --- listing --- */
 
 struct lister {
-    struct delta_store *store;
+    struct foreign_store *store;
     struct arena *arena;
     struct delta_listing *listing;
     size_t capacity;
@@ -66,7 +66,7 @@ static bool read_part(struct str rest, uint64_t *out_part, uint64_t *out_of)
            *out_part <= *out_of;
 }
 
-static status take_entry(void *context, const struct delta_entry *entry, struct diag *diag)
+static status take_entry(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct lister *lister = context;
     struct str rest = entry->name, prefix = STR(".checkpoint.");
@@ -97,7 +97,7 @@ static status take_entry(void *context, const struct delta_entry *entry, struct 
     return part == of ? add_checkpoint(lister, version, of, diag) : OK;
 }
 
-status delta_log_list(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_log_list(struct foreign_store *store, struct arena *arena, struct diag *diag,
                       struct delta_listing *out)
 {
     struct lister lister = {store, arena, out, .first_commit = -1, .last_commit = -1};
@@ -140,14 +140,14 @@ status delta_listing_check(const struct delta_listing *listing, int64_t hinted, 
     return OK;
 }
 
-status delta_log_newest(struct delta_store *store, int64_t known, struct arena *arena,
+status delta_log_newest(struct foreign_store *store, int64_t known, struct arena *arena,
                         struct diag *diag, int64_t *out)
 {
     /* Commits have no gaps, so the steps may grow and shrink. */
     for (int64_t step = 1; step > 0 && known < INT64_MAX / 4;) {
         bool exists = false;
-        TRY(delta_exists(store, delta_log_file(store->location, known + step, ".json", arena), diag,
-                         &exists));
+        TRY(foreign_exists(store, delta_log_file(store->location, known + step, ".json", arena),
+                           diag, &exists));
         known += exists ? step : 0;
         step = exists ? step * 2 : step / 2;
     }
@@ -166,7 +166,7 @@ struct delta_segment delta_segment_in(const struct delta_listing *listing, int64
     return segment;
 }
 
-status delta_log_hint(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_log_hint(struct foreign_store *store, struct arena *arena, struct diag *diag,
                       int64_t *out)
 {
     struct str hint =
@@ -182,7 +182,7 @@ status delta_log_hint(struct delta_store *store, struct arena *arena, struct dia
 }
 
 /* The hint may be missing, damaged or old, or name another kind of checkpoint. */
-static status follow_hint(struct delta_store *store, int64_t version, struct arena *arena,
+static status follow_hint(struct foreign_store *store, int64_t version, struct arena *arena,
                           struct diag *diag, struct delta_checkpoint *out)
 {
     struct str *file = ARENA_NEW(arena, struct str);
@@ -194,13 +194,13 @@ static status follow_hint(struct delta_store *store, int64_t version, struct are
     if (hinted < 0 || hinted > version || hinted > INT64_MAX / 2)
         return OK;
     *file = delta_log_file(store->location, hinted, ".checkpoint.parquet", arena);
-    TRY(delta_exists(store, *file, diag, &exists));
+    TRY(foreign_exists(store, *file, diag, &exists));
     if (exists)
         *out = (struct delta_checkpoint){hinted, file, 1};
     return OK;
 }
 
-status delta_segment_find(struct delta_store *store, int64_t version, struct arena *arena,
+status delta_segment_find(struct foreign_store *store, int64_t version, struct arena *arena,
                           struct diag *diag, struct delta_segment *out)
 {
     struct delta_listing listing;
@@ -232,7 +232,7 @@ static struct hash128 id_of(const struct replay *replay, const struct delta_acti
     case DELTA_ADD:
     case DELTA_REMOVE:
         if (vector == NULL)
-            return delta_key_id(name);
+            return foreign_key_id(name);
         return hash128(name, delta_vector_id(vector));
     default: return hash128(STR(""), seed);
     }
@@ -269,7 +269,7 @@ static struct str commit_of(const struct delta_segment *segment, struct str tabl
 status delta_replay(const struct delta_segment *segment, const struct delta_reading *reading,
                     struct diag *diag)
 {
-    struct delta_store *store = reading->store;
+    struct foreign_store *store = reading->store;
     struct replay replay = {.reading = reading, .seen.allocator = store->allocator};
     struct delta_reading all = *reading;
     struct arena arena;
@@ -278,7 +278,7 @@ status delta_replay(const struct delta_segment *segment, const struct delta_read
     all.take = take_if_newest;
     all.context = &replay;
     all.kinds |= (reading->kinds >> DELTA_ADD & 1) << DELTA_REMOVE;
-    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     for (int64_t at = segment->version; at > segment->checkpoint.version && is_ok(result); at--) {
         arena_rewind(&arena, KEPT_BYTES);
         struct str commit = commit_of(segment, store->location, at, &arena);
@@ -286,7 +286,7 @@ status delta_replay(const struct delta_segment *segment, const struct delta_read
         result = delta_read_commit(&all, commit, diag);
         /* The missing file may also be a data file that `take` has opened. */
         if (result.code == STATUS_NOT_FOUND && at < segment->version &&
-            is_ok(delta_exists(store, commit, &(struct diag){.count = 0}, &exists)) && !exists) {
+            is_ok(foreign_exists(store, commit, &(struct diag){.count = 0}, &exists)) && !exists) {
             diag_reset(diag);
             result = lacks_commits(STATUS_NOT_FOUND, at + 1, diag);
         }

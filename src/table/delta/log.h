@@ -17,16 +17,16 @@ struct delta_listing {
     struct delta_checkpoint *checkpoints; /* those with all their parts, ascending */
     size_t checkpoint_count;
 };
-status delta_log_list(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_log_list(struct foreign_store *store, struct arena *arena, struct diag *diag,
                       struct delta_listing *out);
 /* ILLEGAL_ARGUMENT: Delta's clients cannot open the newest version, and the message says what to
  * restore. Read `hinted` with delta_log_hint before the listing. An empty log passes. */
 status delta_listing_check(const struct delta_listing *listing, int64_t hinted, struct diag *diag);
 /* The last version from `known` on that has a commit. It lists nothing. */
-status delta_log_newest(struct delta_store *store, int64_t known, struct arena *arena,
+status delta_log_newest(struct foreign_store *store, int64_t known, struct arena *arena,
                         struct diag *diag, int64_t *out);
 /* The version in _last_checkpoint; -1 if that file cannot be read. */
-status delta_log_hint(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_log_hint(struct foreign_store *store, struct arena *arena, struct diag *diag,
                       int64_t *out);
 
 /* A commit that may not be published yet. */
@@ -43,7 +43,7 @@ struct delta_segment {
 };
 struct delta_segment delta_segment_in(const struct delta_listing *listing, int64_t version);
 /* Lists the folder only if _last_checkpoint does not help. INT64_MAX: the newest checkpoint. */
-status delta_segment_find(struct delta_store *store, int64_t version, struct arena *arena,
+status delta_segment_find(struct foreign_store *store, int64_t version, struct arena *arena,
                           struct diag *diag, struct delta_segment *out);
 
 /*

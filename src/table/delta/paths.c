@@ -25,7 +25,7 @@ static size_t scheme_size(struct str path)
     return str_starts(str_from_pos(path, size), STR(":/")) ? size : 0;
 }
 
-bool delta_key_is_inside(struct str key)
+bool foreign_key_is_inside(struct str key)
 {
     return !str_starts(key, STR("/")) && scheme_size(key) == 0;
 }
@@ -48,12 +48,12 @@ static struct place place_of(struct str location)
     return place;
 }
 
-struct str delta_key_of_location(struct str table, struct str location, struct arena *arena)
+struct str foreign_key_of_location(struct str table, struct str location, struct arena *arena)
 {
     struct place folder = place_of(table), file = place_of(location);
     struct str below = str_from_pos(file.rest, folder.rest.size);
     if (str_eq(folder.scheme, file.scheme) && str_starts(file.rest, folder.rest) &&
-        str_starts(below, STR("/")) && delta_key_is_inside(str_from_pos(below, 1)))
+        str_starts(below, STR("/")) && foreign_key_is_inside(str_from_pos(below, 1)))
         return str_from_pos(below, 1);
     return arena_printf(arena, "%.*s://%s%.*s", STR_ARG(file.scheme),
                         str_is(file.scheme, "file") ? "/" : "", STR_ARG(file.rest));
@@ -61,22 +61,22 @@ struct str delta_key_of_location(struct str table, struct str location, struct a
 
 struct str delta_key_of_path(struct str table, struct str path, struct arena *arena)
 {
-    bool is_relative = delta_key_is_inside(path);
+    bool is_relative = foreign_key_is_inside(path);
     if (str_find(path, '%') >= 0)
         path = percent_decode(arena, path);
     while (is_relative && path.data != NULL && str_starts(path, STR("./")))
         path = str_from_pos(path, 2);
-    if (path.data == NULL || (is_relative && delta_key_is_inside(path)))
+    if (path.data == NULL || (is_relative && foreign_key_is_inside(path)))
         return path;
     /* A relative path that looks absolute once it is decoded is still relative. */
     if (is_relative)
         path = arena_printf(arena, "%.*s/%.*s", STR_ARG(table), STR_ARG(path));
-    return path.data == NULL ? path : delta_key_of_location(table, path, arena);
+    return path.data == NULL ? path : foreign_key_of_location(table, path, arena);
 }
 
-struct str delta_location_of_key(struct str table, struct str key, struct arena *arena)
+struct str foreign_location_of_key(struct str table, struct str key, struct arena *arena)
 {
-    if (key.data == NULL || !delta_key_is_inside(key))
+    if (key.data == NULL || !foreign_key_is_inside(key))
         return key;
     return arena_printf(arena, "%.*s/%.*s", STR_ARG(table), STR_ARG(key));
 }

@@ -15,16 +15,16 @@
 #define DELTA_STAGED "_staged_commits"
 /* Delta's VACUUM and Iceberg's removal of orphans pass over folders that begin with '_'. */
 #define DELTA_VECTORS "_vectors"
-#define DELTA_ICEBERG_FOLDER "_iceberg"
+#define FOREIGN_ICEBERG_FOLDER "_iceberg"
 
 struct str delta_key_of_path(struct str table, struct str path, struct arena *arena);
-struct str delta_key_of_location(struct str table, struct str location, struct arena *arena);
-bool delta_key_is_inside(struct str key);
-static inline struct hash128 delta_key_id(struct str key)
+struct str foreign_key_of_location(struct str table, struct str location, struct arena *arena);
+bool foreign_key_is_inside(struct str key);
+static inline struct hash128 foreign_key_id(struct str key)
 {
     return hash128(key, 0);
 }
-struct str delta_location_of_key(struct str table, struct str key, struct arena *arena);
+struct str foreign_location_of_key(struct str table, struct str key, struct arena *arena);
 /* Whether the path has only characters that no writer encodes. */
 bool delta_path_is_plain(struct str path);
 /* Whether the path begins with "./", or encodes a character that deltalake does not encode. */

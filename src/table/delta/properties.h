@@ -8,7 +8,7 @@
 #define DELTA_ENABLED "delta-log.enabled"
 #define DELTA_WRITERS "delta-log.writers"
 #define DELTA_FOLLOWED "delta-log.state" /* of a followed table: its delta_state */
-#define DELTA_NAME_MAPPING "schema.name-mapping.default"
+#define FOREIGN_NAME_MAPPING "schema.name-mapping.default"
 
 /* Who writes the table as Delta. The numbers are on disk. */
 enum delta_mode {

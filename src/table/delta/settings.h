@@ -9,14 +9,14 @@
 #include "table/delta/columns.h"
 
 /* The updates that give a new table its sort order, after its schema and before its snapshot. */
-#define DELTA_UNSORTED                                                                             \
+#define FOREIGN_UNSORTED                                                                           \
     ",{\"action\":\"add-sort-order\",\"sort-order\":{\"order-id\":0,\"fields\":[]}},"              \
     "{\"action\":\"set-default-sort-order\",\"sort-order-id\":-1}"
 
 /* `before` is the configuration that the properties had followed; it may be NULL. */
 void delta_update_settings(const struct json *configuration, const struct json *before,
                            const struct json *properties, struct buf *updates);
-void delta_update_property(const char *name, struct str value, struct buf *updates);
+void foreign_update_property(const char *name, struct str value, struct buf *updates);
 /* The table's name mapping; NULL: it has none. ILLEGAL_ARGUMENT. */
-status delta_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
-                        const struct json **out);
+status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
+                          const struct json **out);

@@ -79,7 +79,7 @@ static status take_until_known(void *context, const struct delta_action *action,
     return is_known ? (status){STATUS_CANCELLED} : OK;
 }
 
-status delta_state_replay(struct delta_store *store, const struct delta_segment *segment,
+status delta_state_replay(struct foreign_store *store, const struct delta_segment *segment,
                           struct arena *arena, struct diag *diag, struct delta_state *out)
 {
     struct search search = {out, arena};

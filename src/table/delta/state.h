@@ -38,7 +38,7 @@ void delta_state_write(const struct delta_state *state, struct json_writer *w);
 status delta_state_take(struct delta_state *state, const struct delta_action *action,
                         struct arena *arena, struct diag *diag);
 /* Reads these three from the log. ILLEGAL_ARGUMENT: it has no protocol or metaData. */
-status delta_state_replay(struct delta_store *store, const struct delta_segment *segment,
+status delta_state_replay(struct foreign_store *store, const struct delta_segment *segment,
                           struct arena *arena, struct diag *diag, struct delta_state *out);
 
 static inline const struct json *delta_configuration(const struct delta_state *state)

@@ -4,7 +4,8 @@
  */
 #include "table/delta/store.h"
 
-status delta_exists(struct delta_store *store, struct str location, struct diag *diag, bool *out)
+status foreign_exists(struct foreign_store *store, struct str location, struct diag *diag,
+                      bool *out)
 {
     uint64_t size = 0;
     if (location.data == NULL)
@@ -20,17 +21,18 @@ status delta_exists(struct delta_store *store, struct str location, struct diag 
 static status read_source(struct parquet_source *self, uint64_t offset, size_t size,
                           struct arena *arena, struct diag *diag, struct str *out)
 {
-    struct delta_source *source = CONTAINER_OF(self, struct delta_source, base);
+    struct foreign_source *source = CONTAINER_OF(self, struct foreign_source, base);
     return source->store->read_range(source->store, source->location, offset, size, arena, diag,
                                      out);
 }
 
-struct delta_source delta_source_of(struct delta_store *store, struct str location, uint64_t size)
+struct foreign_source foreign_source_of(struct foreign_store *store, struct str location,
+                                        uint64_t size)
 {
-    return (struct delta_source){{read_source, size}, store, location};
+    return (struct foreign_source){{read_source, size}, store, location};
 }
 
-status delta_blame(status result, struct str location, struct diag *diag)
+status foreign_blame(status result, struct str location, struct diag *diag)
 {
     enum { SHOWN_MAX = 200 };
     char why[DIAG_TEXT];

@@ -10,53 +10,55 @@
 #include "table/iceberg/snapshot_write.h"
 #include "table/parquet/cells.h"
 
-struct delta_entry {
+struct foreign_entry {
     struct str name; /* below the folder; borrowed during the call */
     uint64_t bytes;
     int64_t modified_ms;
 };
 /* CANCELLED ends the listing, which then succeeds. */
-typedef status delta_take_entry(void *context, const struct delta_entry *entry, struct diag *diag);
-typedef status delta_each(void *context, size_t index, struct diag *diag);
-typedef bool delta_test(const void *context, struct str bytes);
+typedef status foreign_take_entry(void *context, const struct foreign_entry *entry,
+                                  struct diag *diag);
+typedef status foreign_each(void *context, size_t index, struct diag *diag);
+typedef bool foreign_test(const void *context, struct str bytes);
 
-struct delta_piece {
+struct foreign_piece {
     struct str bytes;
     struct str source; /* not empty: the piece is this whole file, of `bytes.size` bytes */
 };
 
-struct delta_store {
+struct foreign_store {
     struct lake_reader reader; /* NOT_FOUND, TOO_LARGE */
-    status (*read_range)(struct delta_store *self, struct str location, uint64_t offset,
+    status (*read_range)(struct foreign_store *self, struct str location, uint64_t offset,
                          size_t size, struct arena *arena, struct diag *diag, struct str *out);
-    status (*size)(struct delta_store *self, struct str location, struct diag *diag, uint64_t *out);
+    status (*size)(struct foreign_store *self, struct str location, struct diag *diag,
+                   uint64_t *out);
     /* The files at any depth, ordered by the bytes of their names. */
-    status (*list)(struct delta_store *self, struct str folder, delta_take_entry *take,
+    status (*list)(struct foreign_store *self, struct str folder, foreign_take_entry *take,
                    void *context, struct diag *diag);
     /* The same, but it may leave out the names up to `after`. May be NULL. */
-    status (*list_after)(struct delta_store *self, struct str folder, struct str after,
-                         delta_take_entry *take, void *context, struct diag *diag);
+    status (*list_after)(struct foreign_store *self, struct str folder, struct str after,
+                         foreign_take_entry *take, void *context, struct diag *diag);
     /* ALREADY_EXISTS: there is a file with other bytes. The caller of this folder makes the new
      * files durable, or removes them. */
-    status (*put_new)(struct delta_store *self, struct str location,
-                      const struct delta_piece *pieces, size_t count, struct diag *diag);
-    status (*replace)(struct delta_store *self, struct str location, struct str bytes,
+    status (*put_new)(struct foreign_store *self, struct str location,
+                      const struct foreign_piece *pieces, size_t count, struct diag *diag);
+    status (*replace)(struct foreign_store *self, struct str location, struct str bytes,
                       struct diag *diag);
     /* Makes all new files durable now. They are never taken back. */
-    status (*keep)(struct delta_store *self, struct diag *diag);
-    status (*remove)(struct delta_store *self, const struct str *locations, size_t count,
+    status (*keep)(struct foreign_store *self, struct diag *diag);
+    status (*remove)(struct foreign_store *self, const struct str *locations, size_t count,
                      struct diag *diag);
     /* Calls `each` for all indexes, maybe side by side, until one fails. */
-    status (*each)(struct delta_store *self, size_t count, delta_each *each, void *context,
+    status (*each)(struct foreign_store *self, size_t count, foreign_each *each, void *context,
                    struct diag *diag);
     /* Hears how far long work has come, and may end it. May be NULL. */
-    status (*progress)(struct delta_store *self, int64_t version, uint64_t files,
+    status (*progress)(struct foreign_store *self, int64_t version, uint64_t files,
                        struct diag *diag);
     /* A cache that outlives this work, and may forget anything. Both functions may be NULL.
      * `cache_test` returns whether the cache has the key, and only then stores the test's
      * result. */
-    void (*cache_put)(struct delta_store *self, struct hash128 key, struct str bytes);
-    bool (*cache_test)(struct delta_store *self, struct hash128 key, delta_test *test,
+    void (*cache_put)(struct foreign_store *self, struct hash128 key, struct str bytes);
+    bool (*cache_test)(struct foreign_store *self, struct hash128 key, foreign_test *test,
                        const void *context, bool *out_result);
     struct allocator *allocator;
     struct prng prng;
@@ -65,23 +67,25 @@ struct delta_store {
 };
 
 /* The budget of one arena in this folder. */
-#define DELTA_ARENA_BYTES_MAX ((size_t)2 << 30)
+#define FOREIGN_ARENA_BYTES_MAX ((size_t)2 << 30)
 
-static inline status delta_put(struct delta_store *store, struct str location, struct str bytes,
-                               struct diag *diag)
+static inline status foreign_put(struct foreign_store *store, struct str location, struct str bytes,
+                                 struct diag *diag)
 {
     return location.data == NULL
                ? NO_MEMORY(diag)
-               : store->put_new(store, location, &(struct delta_piece){.bytes = bytes}, 1, diag);
+               : store->put_new(store, location, &(struct foreign_piece){.bytes = bytes}, 1, diag);
 }
 
 /* store.c */
-status delta_exists(struct delta_store *store, struct str location, struct diag *diag, bool *out);
-struct delta_source {
+status foreign_exists(struct foreign_store *store, struct str location, struct diag *diag,
+                      bool *out);
+struct foreign_source {
     struct parquet_source base;
-    struct delta_store *store;
+    struct foreign_store *store;
     struct str location;
 };
-struct delta_source delta_source_of(struct delta_store *store, struct str location, uint64_t size);
+struct foreign_source foreign_source_of(struct foreign_store *store, struct str location,
+                                        uint64_t size);
 /* Puts the name of a file before the message of a failure that the file has caused. */
-status delta_blame(status result, struct str location, struct diag *diag);
+status foreign_blame(status result, struct str location, struct diag *diag);

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 
 struct manifests {
-    struct delta_store *store;
+    struct foreign_store *store;
     struct manifest_file *lines;
     struct delta_tally *tallies; /* one for each line, since they are read side by side */
 };
@@ -17,7 +17,7 @@ struct manifests {
 static void count_file(struct delta_tally *tally, struct str key)
 {
     tally->files++;
-    tally->keys += delta_key_id(key).low;
+    tally->keys += foreign_key_id(key).low;
 }
 
 static status take_entry(void *context, const struct data_entry *entry, struct str key)
@@ -34,20 +34,21 @@ static status take_manifest(void *context, size_t index, struct diag *diag)
     struct delta_tally *tally = &all->tallies[index];
     *tally = (struct delta_tally){.files = 0};
     if (line->content == MANIFEST_DATA)
-        return delta_each_entry(all->store, line, false, take_entry, tally, diag);
+        return foreign_each_entry(all->store, line, false, take_entry, tally, diag);
     i64_count(&tally->deleted_rows, line->added_rows);
     i64_count(&tally->deleted_rows, line->existing_rows);
     return OK;
 }
 
-status delta_tally_snapshot(struct delta_store *store, const struct json *snapshot,
+status delta_tally_snapshot(struct foreign_store *store, const struct json *snapshot,
                             struct arena *arena, struct diag *diag, struct delta_tally *out)
 {
     struct manifests all = {.store = store};
     size_t count = 0;
     *out = (struct delta_tally){.files = 0};
-    TRY(delta_blame(snapshot_read_lines(&store->reader, snapshot, arena, diag, &all.lines, &count),
-                    json_text(snapshot, "manifest-list"), diag));
+    TRY(foreign_blame(
+        snapshot_read_lines(&store->reader, snapshot, arena, diag, &all.lines, &count),
+        json_text(snapshot, "manifest-list"), diag));
     TRY(ALLOCATE(arena, all.tallies, count + 1, diag));
     TRY(store->each(store, count, take_manifest, &all, diag));
     for (size_t i = 0; i < count; i++) {
@@ -74,7 +75,7 @@ static status take_add(void *context, const struct delta_action *add, struct dia
 static status name_surplus(void *context, const struct delta_action *add, struct diag *diag)
 {
     const uint64_t *surplus = context;
-    if (delta_key_id(add->key).low != *surplus)
+    if (foreign_key_id(add->key).low != *surplus)
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "the two formats have different data files: only the Delta log has %.*s. "
@@ -82,7 +83,7 @@ static status name_surplus(void *context, const struct delta_action *add, struct
                 STR_ARG(str_cut(json_text(add->body, "path"), 300)));
 }
 
-status delta_tally_check(struct delta_store *store, const struct delta_segment *segment,
+status delta_tally_check(struct foreign_store *store, const struct delta_segment *segment,
                          const struct delta_tally *snapshot, bool is_followed,
                          delta_check_add *check, struct diag *diag)
 {

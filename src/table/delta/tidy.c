@@ -22,7 +22,7 @@
 enum { AT_ONCE = 1000, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
 
 struct tidy {
-    struct delta_store *store;
+    struct foreign_store *store;
     struct arena *arena;
     struct delta_state state;
     struct delta_tidied *out;
@@ -52,7 +52,8 @@ static status let_go(struct tidy *tidy, struct str name, struct diag *diag)
     return ++tidy->count == AT_ONCE ? flush(tidy, diag) : OK;
 }
 
-static status sweep(struct tidy *tidy, const char *below, delta_take_entry *take, struct diag *diag)
+static status sweep(struct tidy *tidy, const char *below, foreign_take_entry *take,
+                    struct diag *diag)
 {
     TRY(TEXT_PRINTF(tidy->arena, tidy->folder, diag, "%.*s%s", STR_ARG(tidy->store->location),
                     below));
@@ -62,7 +63,7 @@ static status sweep(struct tidy *tidy, const char *below, delta_take_entry *take
 
 /* --- the log (T1) --- */
 
-static status find_cut(void *context, const struct delta_entry *entry, struct diag *diag)
+static status find_cut(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct tidy *tidy = context;
     struct str rest = entry->name;
@@ -79,7 +80,7 @@ static status find_cut(void *context, const struct delta_entry *entry, struct di
     return OK;
 }
 
-static status cut_entry(void *context, const struct delta_entry *entry, struct diag *diag)
+static status cut_entry(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct tidy *tidy = context;
     struct str rest = entry->name;
@@ -113,23 +114,23 @@ static status note_vector(void *context, const struct delta_action *action, stru
                                    !delta_remove_is_young(tidy->store, &tidy->state, action->body)))
         return OK;
     TRY(delta_vector_file(tidy->store->location, action->vector, action->arena, diag, &key));
-    return id_set_add(&tidy->needed, delta_key_id(key), diag, NULL, NULL);
+    return id_set_add(&tidy->needed, foreign_key_id(key), diag, NULL, NULL);
 }
 
-static status sweep_entry(void *context, const struct delta_entry *entry, struct diag *diag)
+static status sweep_entry(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct tidy *tidy = context;
 
     if (entry->modified_ms > tidy->before_ms ||
         !(delta_is_vector_file(entry->name) || str_starts(entry->name, STR("_change_data/"))) ||
-        id_set_find(&tidy->needed, delta_key_id(entry->name)) != NULL)
+        id_set_find(&tidy->needed, foreign_key_id(entry->name)) != NULL)
         return OK;
     return let_go(tidy, entry->name, diag);
 }
 
 static status sweep_table(struct tidy *tidy, const struct delta_segment *segment, struct diag *diag)
 {
-    struct delta_store *store = tidy->store;
+    struct foreign_store *store = tidy->store;
     const struct delta_reading reading = {
         store, 1U << DELTA_ADD | 1U << DELTA_REMOVE, true, NULL, note_vector, tidy};
     struct str mark = arena_printf(tidy->arena, "%.*s/" SWEPT, STR_ARG(store->location)), text;
@@ -154,7 +155,7 @@ static status sweep_table(struct tidy *tidy, const struct delta_segment *segment
 
 static status tidy_all(struct tidy *tidy, struct diag *diag)
 {
-    struct delta_store *store = tidy->store;
+    struct foreign_store *store = tidy->store;
     struct delta_segment segment;
     TRY(delta_segment_find(store, INT64_MAX, tidy->arena, diag, &segment));
     TRY(delta_log_newest(store, segment.checkpoint.version, tidy->arena, diag, &segment.version));
@@ -175,7 +176,7 @@ static status tidy_all(struct tidy *tidy, struct diag *diag)
     return cut_log(tidy, diag);
 }
 
-status delta_tidy(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_tidy(struct foreign_store *store, struct arena *arena, struct diag *diag,
                   struct delta_tidied *out)
 {
     struct tidy tidy = {.store = store,
@@ -186,7 +187,7 @@ status delta_tidy(struct delta_store *store, struct arena *arena, struct diag *d
     *out = (struct delta_tidied){.version = -1};
     if (tidy.batch == NULL)
         return NO_MEMORY(diag);
-    arena_init(&tidy.names, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&tidy.names, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = tidy_all(&tidy, diag);
     arena_deinit(&tidy.names);
     id_set_deinit(&tidy.needed);

@@ -14,13 +14,13 @@ struct delta_tidied {
     uint64_t removed_files;
 };
 /* NOT_FOUND: there is no log. ILLEGAL_ARGUMENT. */
-status delta_tidy(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_tidy(struct foreign_store *store, struct arena *arena, struct diag *diag,
                   struct delta_tidied *out);
 
 /* checkpoint.c: writes a classic checkpoint, and _last_checkpoint. */
-status delta_checkpoint_write(struct delta_store *store, const struct delta_segment *segment,
+status delta_checkpoint_write(struct foreign_store *store, const struct delta_segment *segment,
                               const struct delta_state *state, struct arena *arena,
                               struct diag *diag, uint64_t *out_actions);
 /* Whether a remove is young enough to keep its file and its vector. */
-bool delta_remove_is_young(const struct delta_store *store, const struct delta_state *state,
+bool delta_remove_is_young(const struct foreign_store *store, const struct delta_state *state,
                            const struct json *removal);

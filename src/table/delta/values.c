@@ -94,11 +94,11 @@ static const struct json *value_of(const struct json *values, struct str name)
     return value;
 }
 
-status delta_partition_read(const struct delta_columns *columns, const struct json *values,
-                            struct arena *arena, struct diag *diag, struct avro_datum *out)
+status foreign_partition_read(const struct foreign_columns *columns, const struct json *values,
+                              struct arena *arena, struct diag *diag, struct avro_datum *out)
 {
     for (size_t i = 0; i < columns->partition_count; i++) {
-        const struct delta_column *column = columns->partitions[i];
+        const struct foreign_column *column = columns->partitions[i];
         const struct json *value = value_of(values, column->physical);
         struct lake_value checked;
         struct str text = STR("");
@@ -155,12 +155,12 @@ static void write_partition_value(struct lake_type type, const struct lake_value
     }
 }
 
-status delta_partition_write(const struct delta_columns *columns, const struct spec *spec,
+status delta_partition_write(const struct foreign_columns *columns, const struct spec *spec,
                              const struct data_file *file, struct diag *diag, struct buf *out)
 {
     buf_byte(out, '{');
     for (size_t i = 0; i < columns->partition_count; i++) {
-        const struct delta_column *column = columns->partitions[i];
+        const struct foreign_column *column = columns->partitions[i];
         const struct avro_datum *datum = identity_of(spec, file, column->id);
         struct lake_value value;
         buf_str(out, i > 0 ? STR(",") : STR(""));
@@ -239,12 +239,12 @@ static bool write_bound(struct lake_type type, const struct data_metric *metric,
 }
 
 /* False: no column has this statistic, and what was written must be taken back. */
-static bool write_side(const struct delta_column *parent, const struct data_file *file,
+static bool write_side(const struct foreign_column *parent, const struct data_file *file,
                        enum side side, struct buf *out)
 {
     size_t start = out->size;
     for (size_t i = 0; i < parent->child_count; i++) {
-        const struct delta_column *column = &parent->children[i];
+        const struct foreign_column *column = &parent->children[i];
         const struct data_metric *metric = data_metric_find(file, column->id);
         size_t mark = out->size;
         bool is_written = false;
@@ -269,7 +269,7 @@ static bool write_side(const struct delta_column *parent, const struct data_file
     return out->size > start + 1;
 }
 
-void delta_stats_write(const struct delta_columns *columns, const struct data_file *file,
+void delta_stats_write(const struct foreign_columns *columns, const struct data_file *file,
                        bool has_vector, struct buf *out)
 {
     static const char *const names[] = {",\"minValues\":", ",\"maxValues\":", ",\"nullCount\":"};
@@ -284,13 +284,13 @@ void delta_stats_write(const struct delta_columns *columns, const struct data_fi
     buf_str(out, has_vector ? STR(",\"tightBounds\":false}") : STR("}"));
 }
 
-status delta_check_narrow(const struct delta_column *parent, const struct data_file *file,
+status delta_check_narrow(const struct foreign_column *parent, const struct data_file *file,
                           struct diag *diag)
 {
     for (size_t i = 0; i < parent->child_count; i++) {
-        const struct delta_column *column = &parent->children[i];
-        int64_t max = str_is(column->delta_type, "byte")    ? INT8_MAX
-                      : str_is(column->delta_type, "short") ? INT16_MAX
+        const struct foreign_column *column = &parent->children[i];
+        int64_t max = str_is(column->spark_type, "byte")    ? INT8_MAX
+                      : str_is(column->spark_type, "short") ? INT16_MAX
                                                             : 0;
         const struct data_metric *metric = max == 0 ? NULL : data_metric_find(file, column->id);
         struct lake_value lower, upper;
@@ -304,7 +304,7 @@ status delta_check_narrow(const struct delta_column *parent, const struct data_f
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         "the column %.*s is a %.*s in Delta, and the bounds of a new file do not "
                         "show that its values fit",
-                        STR_ARG(str_cut(column->name, 100)), STR_ARG(column->delta_type));
+                        STR_ARG(str_cut(column->name, 100)), STR_ARG(column->spark_type));
     }
     return OK;
 }

@@ -81,14 +81,14 @@ static status read_inline(struct str text, size_t size, struct diag *diag, struc
     return positions_read(out, (struct str){(char *)bytes + MAGIC_BYTES, size - MAGIC_BYTES}, diag);
 }
 
-static status read_stored(struct delta_store *store, struct str key, int64_t offset, size_t size,
+static status read_stored(struct foreign_store *store, struct str key, int64_t offset, size_t size,
                           struct diag *diag, struct positions *out)
 {
-    struct str location = delta_location_of_key(store->location, key, out->arena);
+    struct str location = foreign_location_of_key(store->location, key, out->arena);
     struct str blob;
     if (location.data == NULL)
         return NO_MEMORY(diag);
-    if (offset < 0 || offset > INT32_MAX || !delta_key_is_inside(key))
+    if (offset < 0 || offset > INT32_MAX || !foreign_key_is_inside(key))
         return refuse(diag, "it lies outside its file, or outside the table's folder");
     status read = store->read_range(store, location, (uint64_t)offset, size + FRAME_BYTES,
                                     out->arena, diag, &blob);
@@ -100,7 +100,7 @@ static status read_stored(struct delta_store *store, struct str key, int64_t off
     return positions_read_blob(out, blob, diag);
 }
 
-status delta_vector_read(struct delta_store *store, const struct json *vector, struct diag *diag,
+status delta_vector_read(struct foreign_store *store, const struct json *vector, struct diag *diag,
                          struct positions *out)
 {
     int64_t size = json_i64_or(vector, "sizeInBytes", -1);
@@ -112,7 +112,7 @@ status delta_vector_read(struct delta_store *store, const struct json *vector, s
         key.size == 0
             ? read_inline(json_text(vector, "pathOrInlineDv"), (size_t)size, diag, out)
             : read_stored(store, key, json_i64_or(vector, "offset", 1), (size_t)size, diag, out);
-    TRY(delta_blame(read, key.size == 0 ? STR("an inline deletion vector") : key, diag));
+    TRY(foreign_blame(read, key.size == 0 ? STR("an inline deletion vector") : key, diag));
     if ((int64_t)positions_count(out) != json_i64_or(vector, "cardinality", -1))
         return refuse(diag, "it has another number of rows than its cardinality");
     return OK;
@@ -124,7 +124,7 @@ status delta_vectors_add(struct delta_vectors *vectors, const struct positions *
     if (vectors->file.size >= FILE_BYTES)
         TRY(delta_vectors_flush(vectors, diag));
     if (vectors->file.arena == NULL) {
-        arena_init(&vectors->arena, vectors->store->allocator, DELTA_ARENA_BYTES_MAX);
+        arena_init(&vectors->arena, vectors->store->allocator, FOREIGN_ARENA_BYTES_MAX);
         buf_init(&vectors->file, &vectors->arena, FILE_BYTES + DELTA_VECTOR_BYTES_MAX);
     }
     if (vectors->file.size == 0) {
@@ -145,9 +145,9 @@ status delta_vectors_flush(struct delta_vectors *vectors, struct diag *diag)
     if (vectors->file.size == 0)
         return OK;
     struct str key = key_of(STR(DELTA_VECTORS), vectors->name, &vectors->arena);
-    TRY(delta_put(vectors->store,
-                  delta_location_of_key(vectors->store->location, key, &vectors->arena),
-                  buf_view(&vectors->file), diag));
+    TRY(foreign_put(vectors->store,
+                    foreign_location_of_key(vectors->store->location, key, &vectors->arena),
+                    buf_view(&vectors->file), diag));
     buf_clear(&vectors->file);
     return OK;
 }

@@ -15,12 +15,12 @@ enum { DELTA_VECTOR_BYTES_MAX = 256 << 20 };
 status delta_vector_file(struct str table, const struct json *vector, struct arena *arena,
                          struct diag *diag, struct str *out);
 /* Fills an empty set, in its arena. ILLEGAL_ARGUMENT: the vector is damaged. NOT_FOUND. */
-status delta_vector_read(struct delta_store *store, const struct json *vector, struct diag *diag,
+status delta_vector_read(struct foreign_store *store, const struct json *vector, struct diag *diag,
                          struct positions *out);
 
 /* Gathers vectors in files. It begins as {.store = store}. */
 struct delta_vectors {
-    struct delta_store *store;
+    struct foreign_store *store;
     struct arena arena;
     struct buf file;
     struct uuid name;

@@ -22,7 +22,7 @@ struct files {
     size_t count, capacity;
 };
 
-static status take_entry(void *context, const struct delta_entry *entry, struct diag *diag)
+static status take_entry(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct files *files = context;
     struct file file = {.bytes = entry->bytes};
@@ -43,7 +43,7 @@ static status take_entry(void *context, const struct delta_entry *entry, struct 
     return OK;
 }
 
-static status list(struct delta_store *store, struct files *files, struct diag *diag)
+static status list(struct foreign_store *store, struct files *files, struct diag *diag)
 {
     struct str after = arena_printf(files->arena, "%020" PRId64, files->first);
     files->folder = arena_printf(files->arena, "%.*s/" DELTA_LOG "%s", STR_ARG(store->location),
@@ -56,7 +56,7 @@ static status list(struct delta_store *store, struct files *files, struct diag *
 }
 
 /* Writers that have lost the race for a version leave staged files too, which begin otherwise. */
-static status compare(struct delta_store *store, const struct file *commit,
+static status compare(struct foreign_store *store, const struct file *commit,
                       const struct file *staged, struct arena *arena, struct diag *diag)
 {
     size_t size = u64_min(commit->bytes, HEAD_BYTES);
@@ -73,7 +73,7 @@ static status compare(struct delta_store *store, const struct file *commit,
                 commit->version, commit->bytes, staged->bytes);
 }
 
-static status check_all(struct delta_store *store, struct files *commits, struct diag *diag)
+static status check_all(struct foreign_store *store, struct files *commits, struct diag *diag)
 {
     struct files staged = {commits->first, commits->last, true, commits->arena};
     TRY(list(store, commits, diag));
@@ -97,12 +97,13 @@ static status check_all(struct delta_store *store, struct files *commits, struct
     return OK;
 }
 
-status delta_check_whole(struct delta_store *store, int64_t first, int64_t last, struct diag *diag)
+status delta_check_whole(struct foreign_store *store, int64_t first, int64_t last,
+                         struct diag *diag)
 {
     struct arena arena;
     if (first > last)
         return OK;
-    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = check_all(store, &(struct files){first, last, false, &arena}, diag);
     arena_deinit(&arena);
     return result;

@@ -147,14 +147,14 @@ static status define(struct delta_draft *draft, struct hive_value table)
 /* --- files --- */
 
 struct listing {
-    struct delta_snapshot snapshot;
+    struct foreign_snapshot snapshot;
     struct arena scratch; /* of one partition */
     struct id_set folders;
     struct str folder; /* below the table's, with a slash at its end */
     const struct json *values;
 };
 
-static status take_file(void *context, const struct delta_entry *entry, struct diag *diag)
+static status take_file(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct listing *listing = context;
 
@@ -202,11 +202,11 @@ static status add_partition(struct listing *listing, const struct hive_adopted_p
 
     arena_rewind(&listing->scratch, KEPT_BYTES);
     if (partition->name.size > 0) {
-        folder = delta_key_of_location(draft->store->location, location, &listing->scratch);
+        folder = foreign_key_of_location(draft->store->location, location, &listing->scratch);
         if (folder.data == NULL)
             return NO_MEMORY(draft->diag);
-        TRY(id_set_add(&listing->folders, delta_key_id(folder), draft->diag, NULL, &is_new));
-        if (folder.size == 0 || !delta_key_is_inside(folder) || !is_new)
+        TRY(id_set_add(&listing->folders, foreign_key_id(folder), draft->diag, NULL, &is_new));
+        if (folder.size == 0 || !foreign_key_is_inside(folder) || !is_new)
             return FAIL(draft->diag, ILLEGAL_ARGUMENT,
                         "the partition %.*s has no folder of its own inside the table's: %.*s",
                         STR_ARG(str_cut(partition->name, 150)), STR_ARG(str_cut(location, 200)));
@@ -224,14 +224,14 @@ static status add_files(struct delta_draft *draft, const struct hive_adopted_par
     struct listing listing = {.folders.allocator = draft->store->allocator};
     status result = OK;
 
-    arena_init(&listing.scratch, draft->store->allocator, DELTA_ARENA_BYTES_MAX);
-    TRY_OUT(result, delta_snapshot_init(&listing.snapshot, draft));
+    arena_init(&listing.scratch, draft->store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    TRY_OUT(result, foreign_snapshot_init(&listing.snapshot, draft));
     for (size_t i = 0; i < count; i++)
         TRY_OUT(result, add_partition(&listing, &partitions[i]));
-    TRY_OUT(result, delta_snapshot_flush(&listing.snapshot));
-    TRY_OUT(result, delta_snapshot_finish(&listing.snapshot, "append"));
+    TRY_OUT(result, foreign_snapshot_flush(&listing.snapshot));
+    TRY_OUT(result, foreign_snapshot_finish(&listing.snapshot, "append"));
 out:
-    delta_snapshot_deinit(&listing.snapshot);
+    foreign_snapshot_deinit(&listing.snapshot);
     id_set_deinit(&listing.folders);
     arena_deinit(&listing.scratch);
     return result;
@@ -247,7 +247,7 @@ static void write_properties(struct hive_value table, struct buf *out)
                                          "transactional", FOREIGN_ADOPTED};
     struct hive_value value;
 
-    delta_write_property(out, STR(FOREIGN_ADOPTED), STR("hive"));
+    foreign_write_property(out, STR(FOREIGN_ADOPTED), STR("hive"));
     for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_PARAMETERS, HIVE_MAP));
          hive_next(&iter, &value);) {
         struct str name = hive_as_text(iter.key);
@@ -256,11 +256,11 @@ static void write_properties(struct hive_value table, struct buf *out)
             is_kept = !str_starts(name, str_from(others[i]));
         is_kept |= str_is(name, "gc.enabled") && !property_is_true(hive_as_text(value));
         if (is_kept)
-            delta_write_property(out, name, hive_as_text(value));
+            foreign_write_property(out, name, hive_as_text(value));
     }
 }
 
-status hive_adopt(struct delta_store *store, struct hive_value table,
+status hive_adopt(struct foreign_store *store, struct hive_value table,
                   const struct hive_adopted_partition *partitions, size_t count,
                   struct arena *arena, struct diag *diag, struct str *out_location)
 {
@@ -283,5 +283,5 @@ status hive_adopt(struct delta_store *store, struct hive_value table,
                                           : add_files(&draft, &whole, 1));
     buf_init(&properties, arena, TEXT_BYTES_MAX);
     write_properties(table, &properties);
-    return delta_draft_write_metadata(&draft, &properties, out_location);
+    return foreign_draft_write_metadata(&draft, &properties, out_location);
 }

@@ -23,6 +23,6 @@ status hive_check_parquet(struct hive_value storage, struct str name, struct dia
 
 /* Writes the metadata file of a table to register. A Delta table then follows its log. The store
  * has the location of hive_data_location. ILLEGAL_ARGUMENT: Iceberg would misread the table. */
-status hive_adopt(struct delta_store *store, struct hive_value table,
+status hive_adopt(struct foreign_store *store, struct hive_value table,
                   const struct hive_adopted_partition *partitions, size_t count,
                   struct arena *arena, struct diag *diag, struct str *out_location);

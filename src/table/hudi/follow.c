@@ -88,7 +88,7 @@ static status write_state(const struct follower *self, struct str *out)
     return buf_finish(&text, "the commits of a Hudi table", self->draft.diag);
 }
 
-status hudi_is_behind(struct delta_store *store, struct str state, struct arena *arena,
+status hudi_is_behind(struct foreign_store *store, struct str state, struct arena *arena,
                       struct diag *diag, bool *out, uint64_t *out_mark)
 {
     struct follower self = {{store, arena, diag}};
@@ -114,7 +114,7 @@ static status define(struct delta_draft *draft, struct str avro, bool *out_is_ne
     return foreign_define(draft, schema, STR("[]"), out_is_new);
 }
 
-static status add_base(struct delta_snapshot *snapshot, struct str key, uint64_t size_bytes)
+static status add_base(struct foreign_snapshot *snapshot, struct str key, uint64_t size_bytes)
 {
     if (str_ends(key, STR(".parquet")))
         return foreign_add(snapshot, key, size_bytes, NULL);
@@ -126,7 +126,7 @@ static status rebuild(struct follower *self)
 {
     const struct hudi_timeline *timeline = &self->timeline;
     struct delta_draft *draft = &self->draft;
-    struct delta_snapshot snapshot = {.draft = NULL};
+    struct foreign_snapshot snapshot = {.draft = NULL};
     struct hudi_groups groups;
     bool is_new = false, is_first = draft->table.current == NULL;
     status result = OK;
@@ -140,18 +140,18 @@ static status rebuild(struct follower *self)
     TRY_OUT(result, define(draft, groups.schema, &is_new));
     if (is_first && timeline->commit_count == 0)
         goto out;
-    TRY_OUT(result, delta_snapshot_init(&snapshot, draft));
-    delta_snapshot_remove_all(&snapshot);
+    TRY_OUT(result, foreign_snapshot_init(&snapshot, draft));
+    foreign_snapshot_remove_all(&snapshot);
     for (size_t i = 0; i < groups.all.count; i++) {
         const struct hudi_group *group = id_set_at(&groups.all, i);
         if (group->base.key.size > 0)
             TRY_OUT(result, add_base(&snapshot, group->base.key, group->size_bytes));
     }
-    TRY_OUT(result, delta_snapshot_flush(&snapshot));
-    TRY_OUT(result, delta_snapshot_finish(&snapshot, is_first ? "append" : "overwrite"));
+    TRY_OUT(result, foreign_snapshot_flush(&snapshot));
+    TRY_OUT(result, foreign_snapshot_finish(&snapshot, is_first ? "append" : "overwrite"));
 out:
     if (snapshot.draft != NULL)
-        delta_snapshot_deinit(&snapshot);
+        foreign_snapshot_deinit(&snapshot);
     id_set_deinit(&groups.all);
     return result;
 }
@@ -159,17 +159,17 @@ out:
 /* --- one commit --- */
 
 struct group_change {
-    struct delta_change change;
+    struct foreign_change change;
     struct str key; /* of its new base file; empty: it has none */
     uint64_t size_bytes;
 };
 
 struct commit {
     struct hudi_visitor visitor;
-    struct delta_changes changes; /* of struct group_change, by group */
+    struct foreign_changes changes; /* of struct group_change, by group */
     struct str instant;
     bool adds, is_overtaken;
-    struct delta_snapshot snapshot;
+    struct foreign_snapshot snapshot;
 };
 
 static status change_of(struct commit *commit, struct hash128 group, struct group_change **out)
@@ -179,7 +179,7 @@ static status change_of(struct commit *commit, struct hash128 group, struct grou
     TRY(id_set_add(&commit->changes.paths, group, commit->visitor.diag, (void *)out, &is_new));
     commit->changes.removed_count += is_new;
     if (is_new)
-        (*out)->change = (struct delta_change){.is_removed = true, .may_be_missing = true};
+        (*out)->change = (struct foreign_change){.is_removed = true, .may_be_missing = true};
     return OK;
 }
 
@@ -210,7 +210,7 @@ static status note_replaced(struct hudi_visitor *visitor, struct hash128 id)
     return OK;
 }
 
-static struct delta_change *find_change(struct delta_changes *changes, struct str key)
+static struct foreign_change *find_change(struct foreign_changes *changes, struct str key)
 {
     struct commit *commit = CONTAINER_OF(changes, struct commit, changes);
     struct hudi_file file;
@@ -225,10 +225,10 @@ static struct delta_change *find_change(struct delta_changes *changes, struct st
 
 static status make_snapshot(struct commit *commit, const struct json *json)
 {
-    struct delta_snapshot *snapshot = &commit->snapshot;
+    struct foreign_snapshot *snapshot = &commit->snapshot;
     struct str operation = json_text(json, "operationType");
 
-    TRY(delta_carry_old_files(snapshot, &commit->changes));
+    TRY(foreign_carry_old_files(snapshot, &commit->changes));
     if (commit->is_overtaken)
         return FAIL(commit->visitor.diag, UNPROCESSABLE, "a group has a newer base file");
     for (size_t i = 0; i < commit->changes.paths.count; i++) {
@@ -236,11 +236,11 @@ static status make_snapshot(struct commit *commit, const struct json *json)
         if (group->key.size > 0)
             TRY(add_base(snapshot, group->key, group->size_bytes));
     }
-    TRY(delta_snapshot_flush(snapshot));
-    return delta_snapshot_finish(snapshot, snapshot->writer.removed.data_files == 0 ? "append"
-                                           : str_is(operation, "CLUSTER")           ? "replace"
-                                           : commit->adds                           ? "overwrite"
-                                                                                    : "delete");
+    TRY(foreign_snapshot_flush(snapshot));
+    return foreign_snapshot_finish(snapshot, snapshot->writer.removed.data_files == 0 ? "append"
+                                             : str_is(operation, "CLUSTER")           ? "replace"
+                                             : commit->adds                           ? "overwrite"
+                                                                                      : "delete");
 }
 
 static status take_next(struct follower *self)
@@ -265,14 +265,14 @@ static status take_next(struct follower *self)
     if (is_new)
         TRY_OUT(result, FAIL(draft->diag, UNPROCESSABLE, "a column has another type"));
     if (commit.changes.paths.count > 0) {
-        TRY_OUT(result, delta_snapshot_init(&commit.snapshot, draft));
+        TRY_OUT(result, foreign_snapshot_init(&commit.snapshot, draft));
         TRY_OUT(result, make_snapshot(&commit, json));
     }
     self->has[self->next - self->timeline.commits] = true;
     self->missing_count--;
 out:
     if (commit.snapshot.draft != NULL)
-        delta_snapshot_deinit(&commit.snapshot);
+        foreign_snapshot_deinit(&commit.snapshot);
     id_set_deinit(&commit.changes.paths);
     return result;
 }
@@ -297,7 +297,7 @@ static status catch_up(struct follower *self, const struct table *table, bool ad
     return rebuild(self);
 }
 
-status hudi_follow(struct delta_store *store, const struct table *table, bool adopts,
+status hudi_follow(struct foreign_store *store, const struct table *table, bool adopts,
                    struct arena *arena, struct diag *diag, struct hudi_followed *out)
 {
     struct follower self = {{store, arena, diag}};
@@ -311,18 +311,18 @@ status hudi_follow(struct delta_store *store, const struct table *table, bool ad
     *out = (struct hudi_followed){STR(""), str_from_pos(state, (size_t)(str_rfind(state, ',') + 1)),
                                   self.missing_count > 0};
     if (adopts) {
-        delta_update_property(FOREIGN_ADOPTED, STR("hudi"), updates);
+        foreign_update_property(FOREIGN_ADOPTED, STR("hudi"), updates);
         buf_str(updates,
                 STR(",{\"action\":\"remove-properties\",\"removals\":[\"" HUDI_FOLLOWED "\"]}"));
     } else if (self.is_lost || self.next != NULL) {
-        delta_update_property(HUDI_FOLLOWED, state, updates);
+        foreign_update_property(HUDI_FOLLOWED, state, updates);
     } else {
         return OK;
     }
-    return delta_draft_write_commit(&self.draft, table, &out->body);
+    return foreign_draft_write_commit(&self.draft, table, &out->body);
 }
 
-status hudi_import(struct delta_store *store, bool adopts, struct arena *arena, struct diag *diag,
+status hudi_import(struct foreign_store *store, bool adopts, struct arena *arena, struct diag *diag,
                    struct str *out_location)
 {
     struct follower self = {{store, arena, diag}};
@@ -340,11 +340,11 @@ status hudi_import(struct delta_store *store, bool adopts, struct arena *arena, 
     TRY(write_state(&self, &state));
     buf_init(&properties, arena, 2 * STATE_BYTES_MAX);
     if (adopts) {
-        delta_write_property(&properties, STR(FOREIGN_ADOPTED), STR("hudi"));
+        foreign_write_property(&properties, STR(FOREIGN_ADOPTED), STR("hudi"));
     } else {
-        delta_write_property(&properties, STR(HUDI_FOLLOWED), state);
-        delta_write_property(&properties, STR("gc.enabled"), STR("false"));
-        delta_write_property(&properties, STR(GC_UNTIL_ADOPTED), STR("true"));
+        foreign_write_property(&properties, STR(HUDI_FOLLOWED), state);
+        foreign_write_property(&properties, STR("gc.enabled"), STR("false"));
+        foreign_write_property(&properties, STR(GC_UNTIL_ADOPTED), STR("true"));
     }
-    return delta_draft_write_metadata(&self.draft, &properties, out_location);
+    return foreign_draft_write_metadata(&self.draft, &properties, out_location);
 }

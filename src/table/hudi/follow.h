@@ -11,11 +11,11 @@
 
 /* Writes the metadata file of a table to register, with one snapshot. With `adopts` the table does
  * not follow, and Hudi's writers are shut out. ILLEGAL_ARGUMENT: Iceberg would misread it. */
-status hudi_import(struct delta_store *store, bool adopts, struct arena *arena, struct diag *diag,
+status hudi_import(struct foreign_store *store, bool adopts, struct arena *arena, struct diag *diag,
                    struct str *out_location);
 
 /* `state` is the value of HUDI_FOLLOWED. *out_mark changes with the timeline's commits. */
-status hudi_is_behind(struct delta_store *store, struct str state, struct arena *arena,
+status hudi_is_behind(struct foreign_store *store, struct str state, struct arena *arena,
                       struct diag *diag, bool *out, uint64_t *out_mark);
 
 struct hudi_followed {
@@ -25,5 +25,5 @@ struct hudi_followed {
 };
 /* Brings a table one commit ahead, or to the newest if commits are lost. With `adopts` it gets all
  * commits and stops following. */
-status hudi_follow(struct delta_store *store, const struct table *table, bool adopts,
+status hudi_follow(struct foreign_store *store, const struct table *table, bool adopts,
                    struct arena *arena, struct diag *diag, struct hudi_followed *out);

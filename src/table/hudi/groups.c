@@ -100,7 +100,7 @@ status hudi_commit_schema(const struct json *commit, struct diag *diag, struct s
 
 struct reading {
     struct hudi_visitor visitor;
-    struct delta_store *store;
+    struct foreign_store *store;
     const struct hudi_timeline *timeline;
     struct arena *arena;
     struct hudi_groups *groups;
@@ -176,7 +176,7 @@ static status note_log(struct reading *reading, const struct hudi_file *log, str
     return group->log.data == NULL || group->log_end.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
-static status take_file(void *context, const struct delta_entry *entry, struct diag *diag)
+static status take_file(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct reading *reading = context;
     struct hudi_file file;
@@ -216,7 +216,7 @@ static status check_group(const struct reading *reading, struct hudi_group *grou
                 STR_ARG(str_cut(base->key, 300)));
 }
 
-status hudi_groups_read(struct delta_store *store, const struct hudi_timeline *timeline,
+status hudi_groups_read(struct foreign_store *store, const struct hudi_timeline *timeline,
                         struct arena *arena, struct diag *diag, struct hudi_groups *out)
 {
     struct reading reading = {{note_file, note_replaced, diag},
@@ -231,7 +231,7 @@ status hudi_groups_read(struct delta_store *store, const struct hudi_timeline *t
 
     *out = (struct hudi_groups){{store->allocator, sizeof(struct hudi_group)},
                                 timeline->created_schema};
-    arena_init(&scratch, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&scratch, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     /* Newest first, so that few names are copied and replaced again. */
     for (size_t i = timeline->commit_count; i-- > 0; arena_reset(&scratch))
         TRY_OUT(result, read_commit(&reading, &timeline->commits[i], &scratch));

@@ -43,5 +43,5 @@ struct hudi_groups {
 };
 /* Reads the active commits, and lists the folder for the files of archived ones. The texts are in
  * the arena. Deinit `all` also after a failure. ILLEGAL_ARGUMENT: a live group has a log. */
-status hudi_groups_read(struct delta_store *store, const struct hudi_timeline *timeline,
+status hudi_groups_read(struct foreign_store *store, const struct hudi_timeline *timeline,
                         struct arena *arena, struct diag *diag, struct hudi_groups *out);

@@ -135,7 +135,7 @@ static status convert(struct converter *self, const struct json *type, struct st
 {
     struct str kind = json_text(type, "type"), logical = json_text(type, "logicalType");
 
-    if (++depth > 3 * DELTA_DEPTH_MAX || ++self->count > 3 * DELTA_COLUMNS_MAX)
+    if (++depth > 3 * FOREIGN_DEPTH_MAX || ++self->count > 3 * FOREIGN_COLUMNS_MAX)
         return refuse(self, STR("a type that is nested too deeply, or contains itself"));
     if (json_as_str(type, &kind))
         return convert_name(self, kind, space, depth);
@@ -167,8 +167,8 @@ status hudi_schema_convert(struct str avro, struct arena *arena, struct diag *di
     struct converter self = {arena, diag, .column = STR("(all)")};
     const struct json *schema;
 
-    TRY(delta_blame(json_parse_document(arena, avro, diag, &schema), STR("the table's schema"),
-                    diag));
+    TRY(foreign_blame(json_parse_document(arena, avro, diag, &schema), STR("the table's schema"),
+                      diag));
     buf_init(&self.out, arena, TEXT_BYTES_MAX);
     TRY(convert(&self, schema, STR(""), 0));
     *out = buf_view(&self.out);

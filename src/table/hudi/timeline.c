@@ -63,7 +63,7 @@ static status check_settings(struct str text, struct diag *diag, uint64_t *out_v
     return why_not == NULL ? OK : FAIL(diag, ILLEGAL_ARGUMENT, "%s", why_not);
 }
 
-static status read_settings(struct delta_store *store, struct arena *arena, struct diag *diag,
+static status read_settings(struct foreign_store *store, struct arena *arena, struct diag *diag,
                             struct hudi_timeline *out)
 {
     struct str folder = arena_printf(arena, "%.*s/" HUDI_FOLDER, STR_ARG(store->location));
@@ -107,7 +107,7 @@ static bool is_one_of(struct str word, const char *const *words)
     return *words != NULL;
 }
 
-static status take_instant(void *context, const struct delta_entry *entry, struct diag *diag)
+static status take_instant(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     static const char *const writes[] = {"commit", "deltacommit", "replacecommit", NULL};
     static const char *const plans[] = {"inflight",   "compaction", "logcompaction",
@@ -207,7 +207,7 @@ static void settle(struct listing *listing)
             timeline->archived_before = timeline->commits[i].begin;
 }
 
-status hudi_timeline_read(struct delta_store *store, struct arena *arena, struct diag *diag,
+status hudi_timeline_read(struct foreign_store *store, struct arena *arena, struct diag *diag,
                           struct hudi_timeline *out)
 {
     struct listing listing = {arena, out};
@@ -233,13 +233,13 @@ static status check_quiet(const struct hudi_timeline *timeline, struct diag *dia
                 STR_ARG(timeline->pending[0]));
 }
 
-status hudi_fence(struct delta_store *store, struct arena *arena, struct diag *diag,
+status hudi_fence(struct foreign_store *store, struct arena *arena, struct diag *diag,
                   struct hudi_timeline *timeline)
 {
     TRY(check_quiet(timeline, diag));
     if (timeline->fence.size > 0)
         return OK;
-    TRY(delta_put(
+    TRY(foreign_put(
         store,
         arena_printf(arena, "%.*s/" FENCE_INSTANT ".restore.inflight", STR_ARG(timeline->folder)),
         STR(""), diag));
@@ -264,7 +264,7 @@ static status parse_commit(struct str bytes, struct arena *arena, struct diag *d
     return json_parse(arena, bytes.size > 0 ? bytes : STR("{}"), &limits, diag, out);
 }
 
-status hudi_commit_read(struct delta_store *store, const struct hudi_timeline *timeline,
+status hudi_commit_read(struct foreign_store *store, const struct hudi_timeline *timeline,
                         const struct hudi_instant *commit, struct arena *arena, struct diag *diag,
                         const struct json **out)
 {
@@ -281,5 +281,5 @@ status hudi_commit_read(struct delta_store *store, const struct hudi_timeline *t
         diag_reset(diag);
         return FAIL(diag, EXHAUSTED, "Hudi's commit %.*s is not whole yet", STR_ARG(commit->begin));
     }
-    return delta_blame(parsed, file, diag);
+    return foreign_blame(parsed, file, diag);
 }

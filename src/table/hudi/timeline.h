@@ -30,7 +30,7 @@ struct hudi_timeline {
 };
 
 /* In the arena. NOT_FOUND: there is no Hudi table. ILLEGAL_ARGUMENT: its settings are refused. */
-status hudi_timeline_read(struct delta_store *store, struct arena *arena, struct diag *diag,
+status hudi_timeline_read(struct foreign_store *store, struct arena *arena, struct diag *diag,
                           struct hudi_timeline *out);
 /* NULL: it is not among the commits. */
 const struct hudi_instant *hudi_commit_at(const struct hudi_timeline *timeline, struct str begin);
@@ -38,10 +38,10 @@ bool hudi_is_archived(const struct hudi_timeline *timeline, struct str begin);
 
 /* Adds an instant that makes Hudi's writers fail, and reads the timeline anew. ILLEGAL_ARGUMENT: a
  * writer is at work. */
-status hudi_fence(struct delta_store *store, struct arena *arena, struct diag *diag,
+status hudi_fence(struct foreign_store *store, struct arena *arena, struct diag *diag,
                   struct hudi_timeline *timeline);
 
 /* The metadata of a commit, in the arena. EXHAUSTED: its writer may be writing it still. */
-status hudi_commit_read(struct delta_store *store, const struct hudi_timeline *timeline,
+status hudi_commit_read(struct foreign_store *store, const struct hudi_timeline *timeline,
                         const struct hudi_instant *commit, struct arena *arena, struct diag *diag,
                         const struct json **out);

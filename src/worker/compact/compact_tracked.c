@@ -9,7 +9,7 @@
  */
 #include "base/id_set.h"
 #include "base/property.h"
-#include "io/catalog/delta_files.h"
+#include "io/catalog/foreign_files.h"
 #include "table/delta/columns.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
@@ -18,13 +18,13 @@
 #include "worker/compact/compact_internal.h"
 
 struct tracking {
-    struct delta_files files;
+    struct foreign_files files;
     const struct remote_table *table;
     struct id_set sources; /* a file's key: its struct compact_source */
     struct arena *arena;
 };
 
-static status find_file(struct delta_files *files, struct str location, struct arena *arena,
+static status find_file(struct foreign_files *files, struct str location, struct arena *arena,
                         struct diag *diag, struct str *out)
 {
     return remote_table_file(CONTAINER_OF(files, struct tracking, files)->table, arena, location,
@@ -34,13 +34,13 @@ static status find_file(struct delta_files *files, struct str location, struct a
 static bool is_wanted(void *context, struct str key)
 {
     const struct tracking *tracking = context;
-    return id_set_find(&tracking->sources, delta_key_id(key)) != NULL;
+    return id_set_find(&tracking->sources, foreign_key_id(key)) != NULL;
 }
 
 static status take_add(void *context, const struct delta_action *add, struct diag *diag)
 {
     struct tracking *tracking = context;
-    struct compact_source **source = id_set_find(&tracking->sources, delta_key_id(add->key));
+    struct compact_source **source = id_set_find(&tracking->sources, foreign_key_id(add->key));
     int64_t *tracked = ARENA_ARRAY(tracking->arena, int64_t, ENGINE_TRACKED_COUNT);
     if (tracked == NULL)
         return NO_MEMORY(diag);
@@ -54,17 +54,17 @@ static status take_add(void *context, const struct delta_action *add, struct dia
 static status read_log(struct tracking *tracking, struct compact_snapshot *snapshot,
                        struct diag *diag)
 {
-    struct delta_store *store = &tracking->files.base;
+    struct foreign_store *store = &tracking->files.base;
     const struct delta_reading adds = {store, 1U << DELTA_ADD, .wants = is_wanted, .take = take_add,
                                        .context = tracking};
     struct delta_listing listing;
     for (size_t i = 0; i < snapshot->file_count; i++) {
         struct compact_source **source;
         struct str key =
-            delta_key_of_location(store->location, snapshot->files[i].path, tracking->arena);
+            foreign_key_of_location(store->location, snapshot->files[i].path, tracking->arena);
         if (key.data == NULL)
             return NO_MEMORY(diag);
-        TRY(id_set_add(&tracking->sources, delta_key_id(key), diag, (void *)&source, NULL));
+        TRY(id_set_add(&tracking->sources, foreign_key_id(key), diag, (void *)&source, NULL));
         *source = &snapshot->files[i];
     }
     TRY(delta_log_list(store, tracking->arena, diag, &listing));
@@ -84,10 +84,10 @@ static status name_columns(const struct table *table, struct arena *arena, struc
     const struct json *mapping = NULL;
     if (columns == NULL)
         return NO_MEMORY(diag);
-    TRY(delta_mapping_of(table, arena, diag, &mapping));
+    TRY(foreign_mapping_of(table, arena, diag, &mapping));
     for (size_t i = 0; i < COUNTOF(settings); i++) {
         columns[i].name = table_property(table, settings[i]);
-        columns[i].field_id = delta_mapped_id(mapping, columns[i].name);
+        columns[i].field_id = foreign_mapped_id(mapping, columns[i].name);
         if (columns[i].field_id <= 0)
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         DELTA_ROW_TRACKING " is true, but the table's setting %s names no column",
@@ -109,8 +109,8 @@ status compact_read_tracked(struct compact_job *job, struct arena *arena, struct
         !property_flag(table->properties, DELTA_ROW_TRACKING, false))
         return OK;
     TRY(name_columns(table, arena, diag, &job->snapshot.tracked));
-    delta_files_open(&tracking.files, job->task->env, table->location);
+    foreign_files_open(&tracking.files, job->task->env, table->location);
     status result = read_log(&tracking, &job->snapshot, diag);
     id_set_deinit(&tracking.sources);
-    return delta_files_close(&tracking.files, result, diag);
+    return foreign_files_close(&tracking.files, result, diag);
 }

@@ -4,7 +4,7 @@
  */
 #include "worker/kinds/verify_delta.h"
 
-#include "io/catalog/delta_files.h"
+#include "io/catalog/foreign_files.h"
 #include "io/net/http/http_client.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
@@ -18,7 +18,7 @@
 enum { PUBLISHED_MS = 3000, PAUSE_MS = 200 };
 
 struct log_check {
-    struct delta_files files;
+    struct foreign_files files;
     struct file_check *check;
     bool is_thorough, has_problems;
     struct arena arena;
@@ -27,7 +27,7 @@ struct log_check {
     int64_t version, written_version, snapshot_id;
 };
 
-static status find(struct delta_files *files, struct str location, struct arena *arena,
+static status find(struct foreign_files *files, struct str location, struct arena *arena,
                    struct diag *diag, struct str *out)
 {
     struct log_check *self = CONTAINER_OF(files, struct log_check, files);
@@ -77,7 +77,7 @@ static status ask_catalog(struct log_check *self, struct diag *diag)
 /* The newest commits may still be on their way to the store. Each try empties the arena. */
 static status list_log(struct log_check *self, struct diag *diag, struct delta_listing *out)
 {
-    struct delta_store *store = &self->files.base;
+    struct foreign_store *store = &self->files.base;
     for (int64_t waited_ms = 0;; waited_ms += PAUSE_MS) {
         arena_reset(&self->arena);
         TRY(delta_log_list(store, &self->arena, diag, out));
@@ -117,7 +117,7 @@ static status check_commit(struct log_check *self, int64_t version, bool is_need
 static status check_key(struct log_check *self, struct str key, struct arena *arena,
                         struct diag *diag)
 {
-    struct str path = delta_location_of_key(self->files.base.location, key, arena);
+    struct str path = foreign_location_of_key(self->files.base.location, key, arena);
     return path.data == NULL ? NO_MEMORY(diag) : file_check_add(self->check, path, -1, diag);
 }
 
@@ -235,9 +235,9 @@ status verify_delta_log(struct file_check *check, bool is_thorough, bool has_pro
                              .has_problems = has_problems};
     if (delta_mode_of(check->table->metadata->properties) == DELTA_OFF)
         return OK;
-    delta_files_open(&self.files, check->task->env, check->table->location);
+    foreign_files_open(&self.files, check->task->env, check->table->location);
     arena_init(&self.arena, allocator_heap(), check->task->memory_bytes / 2);
     status result = check_log(&self, diag);
     arena_deinit(&self.arena);
-    return delta_files_close(&self.files, result, diag);
+    return foreign_files_close(&self.files, result, diag);
 }

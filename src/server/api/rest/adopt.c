@@ -82,7 +82,7 @@ status call__adopt_hive(struct api_call *call)
     if (hive == NULL)
         return NO_MEMORY(&call->diag);
     TRY(node_read(call->api->node, &call->diag, &snapshot));
-    arena_init(&arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
     buf_init(&self.text, &arena, SIZE_MAX);
     buf_init(&self.import.partitions, &arena, SIZE_MAX);
     self.context.view = &snapshot->reader;

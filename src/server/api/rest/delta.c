@@ -11,7 +11,7 @@
 enum { TRIES_MAX = 30, PATIENCE_S = 60 };
 
 struct work {
-    struct delta_table_files files;
+    struct foreign_table_files files;
     struct api_call *call;
     struct catalog_warehouse warehouse;
     struct catalog_delta_step *step;
@@ -20,7 +20,7 @@ struct work {
     struct diag diag;
 };
 
-static status allows(struct delta_table_files *self, struct str file, struct arena *arena,
+static status allows(struct foreign_table_files *self, struct str file, struct arena *arena,
                      struct diag *diag)
 {
     const struct work *work = CONTAINER_OF(self, struct work, files);
@@ -62,9 +62,9 @@ static status run(struct work work, struct str location, status (*act)(struct wo
         result = stores_get(call->api->stores, &work.warehouse, &call->diag, &work.files.all.store);
     kv_snapshot_close(snapshot);
     TRY(result);
-    arena_init(&work.arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
-    result = delta_table_files_open(&work.files, call->api->env, location, &work.diag);
-    result = delta_files_close(&work.files.all, is_ok(result) ? act(&work) : result, &work.diag);
+    arena_init(&work.arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
+    result = foreign_table_files_open(&work.files, call->api->env, location, &work.diag);
+    result = foreign_files_close(&work.files.all, is_ok(result) ? act(&work) : result, &work.diag);
     arena_deinit(&work.arena);
     return explain(&work, result, before);
 }
@@ -72,7 +72,7 @@ static status run(struct work work, struct str location, status (*act)(struct wo
 static status make_ready(struct work *work)
 {
     struct api_call *call = work->call;
-    struct delta_store *store = &work->files.all.base;
+    struct foreign_store *store = &work->files.all.base;
     struct catalog_delta_job job = {.work = &call->delta,
                                     .step = work->step,
                                     .store = store,
@@ -83,7 +83,7 @@ static status make_ready(struct work *work)
                                     .body = &call->request.body};
 
     if (call->delta.has_commit)
-        TRY(delta_files_rely_on(&work->files.all, catalog_delta_commit_file(&job), &work->diag));
+        TRY(foreign_files_rely_on(&work->files.all, catalog_delta_commit_file(&job), &work->diag));
     return catalog_delta_prepare(&job);
 }
 
@@ -130,7 +130,7 @@ status call__prepare_delta(struct api_call *call)
 static status write_metadata(struct work *work, struct str *out_location)
 {
     const struct call_import *import = work->import;
-    struct delta_store *store = &work->files.all.base;
+    struct foreign_store *store = &work->files.all.base;
     struct delta_imported imported;
 
     if (import->format == IMPORT_OF_HUDI)

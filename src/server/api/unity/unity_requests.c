@@ -108,7 +108,7 @@ status unity__parse_create(struct unity_call *self)
             STR(",{\"action\":\"add-schema\",\"schema\":" ONE_COLUMN "},"
                 "{\"action\":\"set-current-schema\",\"schema-id\":-1},"
                 "{\"action\":\"add-spec\",\"spec\":{\"spec-id\":0,\"fields\":[]}},"
-                "{\"action\":\"set-default-spec\",\"spec-id\":-1}" DELTA_UNSORTED "]}"));
+                "{\"action\":\"set-default-spec\",\"spec-id\":-1}" FOREIGN_UNSORTED "]}"));
     return unity__send(self);
 }
 

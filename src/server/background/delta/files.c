@@ -6,10 +6,10 @@
 
 #include "table/delta/paths.h"
 
-static status find(struct delta_files *all, struct str location, struct arena *arena,
+static status find(struct foreign_files *all, struct str location, struct arena *arena,
                    struct diag *diag, struct str *out)
 {
-    struct delta_table_files *files = CONTAINER_OF(all, struct delta_table_files, all);
+    struct foreign_table_files *files = CONTAINER_OF(all, struct foreign_table_files, all);
 
     TRY(catalog_file_check(arena, files->warehouse, location, "The file", diag, out));
     if (str_starts(*out, files->folder) &&
@@ -22,22 +22,24 @@ static status find(struct delta_files *all, struct str location, struct arena *a
 }
 
 /* Two warehouses may have different files under the same location, on different servers. */
-static struct hash128 key_in_warehouse(const struct delta_table_files *files, struct hash128 key)
+static struct hash128 key_in_warehouse(const struct foreign_table_files *files, struct hash128 key)
 {
     return hash128((struct str){(const char *)&key, sizeof(key)}, files->warehouse->id);
 }
 
-static void cache_put(struct delta_store *self, struct hash128 key, struct str bytes)
+static void cache_put(struct foreign_store *self, struct hash128 key, struct str bytes)
 {
-    const struct delta_table_files *files = CONTAINER_OF(self, struct delta_table_files, all.base);
+    const struct foreign_table_files *files =
+        CONTAINER_OF(self, struct foreign_table_files, all.base);
 
     body_cache_put(files->cache, key_in_warehouse(files, key), bytes);
 }
 
-static bool cache_test(struct delta_store *self, struct hash128 key, delta_test *test,
+static bool cache_test(struct foreign_store *self, struct hash128 key, foreign_test *test,
                        const void *context, bool *out_result)
 {
-    const struct delta_table_files *files = CONTAINER_OF(self, struct delta_table_files, all.base);
+    const struct foreign_table_files *files =
+        CONTAINER_OF(self, struct foreign_table_files, all.base);
     const struct cached_body *body = body_cache_get(files->cache, key_in_warehouse(files, key));
 
     if (body == NULL)
@@ -47,11 +49,11 @@ static bool cache_test(struct delta_store *self, struct hash128 key, delta_test 
     return true;
 }
 
-status delta_table_files_open(struct delta_table_files *self, struct env *env, struct str location,
-                              struct diag *diag)
+status foreign_table_files_open(struct foreign_table_files *self, struct env *env,
+                                struct str location, struct diag *diag)
 {
     self->all.find = find;
-    delta_files_open(&self->all, env, location);
+    foreign_files_open(&self->all, env, location);
     if (self->cache != NULL) {
         self->all.base.cache_put = cache_put;
         self->all.base.cache_test = cache_test;

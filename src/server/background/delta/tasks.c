@@ -19,7 +19,7 @@
 #include <inttypes.h>
 
 struct delta_task {
-    struct delta_table_files files;
+    struct foreign_table_files files;
     struct catalog_work *work;
     struct catalog_delta_log log;
 
@@ -54,7 +54,7 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
     return OK;
 }
 
-static status go_on(struct delta_store *self, int64_t version, uint64_t files, struct diag *diag)
+static status go_on(struct foreign_store *self, int64_t version, uint64_t files, struct diag *diag)
 {
     struct purge_host *host = CONTAINER_OF(self, struct delta_task, files.all.base)->work->host;
 
@@ -71,9 +71,9 @@ static status with_files(struct delta_task *task, status (*act)(struct delta_tas
     task->files.warehouse = &work->place.warehouse;
     task->files.cache = work->cache;
     TRY(stores_get(work->stores, task->files.warehouse, diag, &task->files.all.store));
-    status result = delta_table_files_open(&task->files, work->env, task->log.location, diag);
+    status result = foreign_table_files_open(&task->files, work->env, task->log.location, diag);
     task->files.all.base.progress = go_on;
-    return delta_files_close(&task->files.all, is_ok(result) ? act(task, diag) : result, diag);
+    return foreign_files_close(&task->files.all, is_ok(result) ? act(task, diag) : result, diag);
 }
 
 /* --- following --- */
@@ -90,7 +90,7 @@ static status follow_prepare(struct catalog_work *work, struct catalog_context *
 
 static status follow(struct delta_task *task, struct diag *diag)
 {
-    struct delta_store *store = &task->files.all.base;
+    struct foreign_store *store = &task->files.all.base;
     struct arena *arena = task->work->arena;
     const struct table *table;
     const struct json *json;
@@ -98,8 +98,8 @@ static status follow(struct delta_task *task, struct diag *diag)
     TRY(json_parse_document(arena, task->metadata, diag, &json));
     TRY(table_parse(json, arena, diag, &table));
     TRY(delta_follow(store, table, arena, diag, &task->body, &task->version));
-    return delta_exists(store, delta_log_file(store->location, task->version + 1, ".json", arena),
-                        diag, &task->has_more);
+    return foreign_exists(store, delta_log_file(store->location, task->version + 1, ".json", arena),
+                          diag, &task->has_more);
 }
 
 static status follow_act(struct catalog_work *work, struct diag *diag)
@@ -206,7 +206,7 @@ const struct catalog_work_kind hudi_adopt_kind = {hudi_prepare, hudi_act, hudi_c
 
 /* --- tidying --- */
 
-static status remove_by_gate(struct delta_store *self, const struct str *locations, size_t count,
+static status remove_by_gate(struct foreign_store *self, const struct str *locations, size_t count,
                              struct diag *diag)
 {
     struct delta_task *task = CONTAINER_OF(self, struct delta_task, files.all.base);
@@ -215,7 +215,7 @@ static status remove_by_gate(struct delta_store *self, const struct str *locatio
                                      .cause = catalog_work_cause(task->work, DELETION_DELTA_LOG)};
     struct arena arena;
 
-    arena_init(&arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
     struct str *files = ARENA_ARRAY(&arena, struct str, count + 1);
     status result = files != NULL ? OK : NO_MEMORY(diag);
     for (size_t i = 0; i < count && is_ok(result); i++)

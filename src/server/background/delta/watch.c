@@ -21,7 +21,7 @@
 enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096 };
 enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000, LARGE_BYTES = 256 << 10 };
 
-struct delta_watch {
+struct foreign_watch {
     struct env *env;
     struct node *node;
     struct stores *stores;
@@ -37,7 +37,7 @@ struct delta_watch {
 };
 
 struct look {
-    struct delta_watch *watch;
+    struct foreign_watch *watch;
     struct arena *arena;
     struct diag diag;
     struct catalog_delta_table table;
@@ -74,7 +74,7 @@ static status read_last_task(struct look *look, struct kv_reader *view)
 
 static status find_next(struct look *look, struct kv_snapshot *snapshot)
 {
-    struct delta_watch *watch = look->watch;
+    struct foreign_watch *watch = look->watch;
     struct catalog_context context = {
         .view = &snapshot->reader, .arena = look->arena, .diag = &look->diag};
     struct catalog_warehouse *all = NULL;
@@ -112,24 +112,24 @@ static status has_version(struct look *look, int64_t version, const char *ending
 
 static bool is_behind_hudi(struct look *look)
 {
-    struct delta_table_files files = {.warehouse = &look->table.warehouse};
+    struct foreign_table_files files = {.warehouse = &look->table.warehouse};
     bool is_behind = true;
 
     if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
         return !look->has_task;
     status result =
-        delta_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
+        foreign_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
     if (is_ok(result))
         result = hudi_is_behind(&files.all.base, look->log.hudi_state, look->arena, &look->diag,
                                 &is_behind, &look->mark);
-    is_behind |= !is_ok(delta_files_close(&files.all, result, &look->diag));
+    is_behind |= !is_ok(foreign_files_close(&files.all, result, &look->diag));
     return is_behind && (!look->has_task || look->mark != look->last->mark);
 }
 
 /* Checks whether the log still has the commit that was read, since it may be recreated (W2). */
 static bool is_replaced(struct look *look)
 {
-    struct delta_table_files files = {.warehouse = &look->table.warehouse};
+    struct foreign_table_files files = {.warehouse = &look->table.warehouse};
     bool differs = false;
 
     if (look->bytes > LARGE_BYTES && (look->watch->passes + look->table.id) / SELDOM % SELDOM != 0)
@@ -137,11 +137,11 @@ static bool is_replaced(struct look *look)
     if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
         return true;
     status result =
-        delta_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
+        foreign_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
     if (is_ok(result))
         result = delta_follow_is_replaced(&files.all.base, &look->log.state, look->arena,
                                           &look->diag, &differs);
-    return !is_ok(delta_files_close(&files.all, result, &look->diag)) || differs;
+    return !is_ok(foreign_files_close(&files.all, result, &look->diag)) || differs;
 }
 
 /* A log that cannot be read gets a task, too: its failure tells why. */
@@ -185,7 +185,7 @@ static status submit(struct command *command, struct command_context *context)
 static const struct command_operation submit_follow = {"DELTA_FOLLOW", submit};
 
 /* False: the pass is over. */
-static bool look_at_next(struct delta_watch *watch, struct arena *arena)
+static bool look_at_next(struct foreign_watch *watch, struct arena *arena)
 {
     struct look look = {watch, arena,
                         .now_ms = (int64_t)(watch->env->ops->wall_ns(watch->env) / 1000000)};
@@ -210,7 +210,7 @@ static bool look_at_next(struct delta_watch *watch, struct arena *arena)
 
 static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
-    struct delta_watch *watch = owner;
+    struct foreign_watch *watch = owner;
     (void)diag;
     for (int i = 0;
          i < TABLES_AT_ONCE && loop_may_go_on(&watch->loop) && look_at_next(watch, arena); i++)
@@ -220,11 +220,11 @@ static status lead(void *owner, struct arena *arena, struct diag *diag)
 
 static const struct loop_kind loop_kind = {.name = "follow-watch", .pause_ms = 1000, .lead = lead};
 
-status delta_watch_open(struct env *env, struct node *node, struct stores *stores,
-                        const struct catalog_options *options, struct diag *diag,
-                        struct delta_watch **out)
+status foreign_watch_open(struct env *env, struct node *node, struct stores *stores,
+                          const struct catalog_options *options, struct diag *diag,
+                          struct foreign_watch **out)
 {
-    struct delta_watch *watch = mem_zalloc(sizeof(*watch));
+    struct foreign_watch *watch = mem_zalloc(sizeof(*watch));
 
     if (watch == NULL)
         return NO_MEMORY(diag);
@@ -241,7 +241,7 @@ status delta_watch_open(struct env *env, struct node *node, struct stores *store
     return result;
 }
 
-void delta_watch_close(struct delta_watch *watch)
+void foreign_watch_close(struct foreign_watch *watch)
 {
     if (watch == NULL)
         return;

@@ -7,11 +7,11 @@
 #include "replica/node/node.h"
 #include "server/background/stores.h"
 
-struct delta_watch;
+struct foreign_watch;
 
-/* Starts the thread. The arguments must stay valid until delta_watch_close. */
-status delta_watch_open(struct env *env, struct node *node, struct stores *stores,
-                        const struct catalog_options *options, struct diag *diag,
-                        struct delta_watch **out);
+/* Starts the thread. The arguments must stay valid until foreign_watch_close. */
+status foreign_watch_open(struct env *env, struct node *node, struct stores *stores,
+                          const struct catalog_options *options, struct diag *diag,
+                          struct foreign_watch **out);
 /* NULL is fine. */
-void delta_watch_close(struct delta_watch *watch);
+void foreign_watch_close(struct foreign_watch *watch);

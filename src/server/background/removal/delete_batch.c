@@ -174,7 +174,7 @@ static status leave_foreign(struct delete_batch *batch, struct catalog_context *
             TRY(is_foreign(batch, context, table, batch->names[i], &stays));
         folder = folder_of(batch->names[i]);
         /* Outside _iceberg, the files of a followed table belong to its writers (X5). */
-        if (stays || (is_of_follower && !str_ends(folder, STR("/" DELTA_ICEBERG_FOLDER))))
+        if (stays || (is_of_follower && !str_ends(folder, STR("/" FOREIGN_ICEBERG_FOLDER))))
             example = batch->names[i];
         else
             batch->names[count++] = batch->names[i];

@@ -76,7 +76,7 @@ static bool is_ours(const struct search *search, struct str location)
     struct str rest = str_from_pos(location, search->job->folder.size);
     return str_starts(rest, STR("/data/")) || str_starts(rest, STR("/metadata/")) ||
            (search->job->has_delta_writers && str_starts(rest, STR("/")) &&
-            (str_starts(rest, STR("/" DELTA_ICEBERG_FOLDER "/")) ||
+            (str_starts(rest, STR("/" FOREIGN_ICEBERG_FOLDER "/")) ||
              delta_is_data_file(str_from_pos(rest, 1))));
 }
 

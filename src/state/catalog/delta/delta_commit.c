@@ -209,7 +209,7 @@ static status want_commit(struct table_edit *edit, struct catalog_delta_step **o
 static status release(struct table_edit *edit, struct delta_state state)
 {
     struct buf text = rows__buf(edit->context);
-    struct str folder = arena_printf(edit->context->arena, "%.*s/" DELTA_ICEBERG_FOLDER,
+    struct str folder = arena_printf(edit->context->arena, "%.*s/" FOREIGN_ICEBERG_FOLDER,
                                      STR_ARG(edit->now.location));
     struct json_writer w;
 

@@ -142,10 +142,10 @@ status delta__check_edit(struct table_edit *edit)
                     " to false first");
     if (is_changed(delta, STR(DELTA_FOLLOWED)))
         return FAIL(diag, ILLEGAL_ARGUMENT, "Only tarn sets the property " DELTA_FOLLOWED);
-    if (delta->from > DELTA_CLOSED && is_changed(delta, STR(DELTA_NAME_MAPPING)) &&
+    if (delta->from > DELTA_CLOSED && is_changed(delta, STR(FOREIGN_NAME_MAPPING)) &&
         edit->now.current_schema_id == edit->base.current_schema_id)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "The files of Delta's writers need the property " DELTA_NAME_MAPPING
+                    "The files of Delta's writers need the property " FOREIGN_NAME_MAPPING
                     " as it is");
     if (delta->from == DELTA_BY_PATH)
         return check_followed(edit);

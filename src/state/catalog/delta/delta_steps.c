@@ -84,7 +84,7 @@ static status take_draft(const struct catalog_delta_job *job, struct delta_draft
 /* The client has put version 0 into the log itself. */
 static status read_first_commit(const struct catalog_delta_job *job)
 {
-    struct delta_store *store = job->store;
+    struct foreign_store *store = job->store;
     struct delta_draft draft = {store, job->scratch, job->diag, .is_checked = true};
     struct delta_prepared made = {.name = STR("")};
     struct str file = catalog_delta_commit_file(job);
@@ -92,16 +92,16 @@ static status read_first_commit(const struct catalog_delta_job *job)
     bool has_more = false;
     struct buf body;
 
-    TRY(delta_exists(store, delta_log_file(store->location, 1, ".json", job->scratch), job->diag,
-                     &has_more));
+    TRY(foreign_exists(store, delta_log_file(store->location, 1, ".json", job->scratch), job->diag,
+                       &has_more));
     if (has_more)
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "the log has later versions: import the table");
     TRY(delta_draft_create(&draft, job->work->uuid, job->new_format_version));
     TRY(delta_draft_commit(&draft, &segment, file));
-    delta_update_property(DELTA_ENABLED, STR("true"), &draft.own_updates);
-    delta_update_property(DELTA_WRITERS, STR("catalog"), &draft.own_updates);
-    delta_update_property("write.parquet.compression-codec", STR("zstd"), &draft.own_updates);
-    buf_init(&body, job->scratch, DELTA_ARENA_BYTES_MAX);
+    foreign_update_property(DELTA_ENABLED, STR("true"), &draft.own_updates);
+    foreign_update_property(DELTA_WRITERS, STR("catalog"), &draft.own_updates);
+    foreign_update_property("write.parquet.compression-codec", STR("zstd"), &draft.own_updates);
+    buf_init(&body, job->scratch, FOREIGN_ARENA_BYTES_MAX);
     catalog_delta_begin_creation(&body, draft.table.uuid, store->location,
                                  draft.table.format_version);
     buf_str(&body, buf_view(&draft.updates));
@@ -113,7 +113,7 @@ static status read_commit(const struct catalog_delta_job *job)
 {
     const struct delta_request *request = &job->step->request;
     const struct delta_staged *commit = &job->work->commit;
-    struct delta_store *store = job->store;
+    struct foreign_store *store = job->store;
     struct delta_draft draft = {store, job->scratch, job->diag, .is_checked = true};
     struct delta_prepared made = {.name = commit->name};
     struct str file = catalog_delta_commit_file(job);
@@ -133,7 +133,7 @@ static status read_commit(const struct catalog_delta_job *job)
     TRY(store->size(store, file, job->diag, &made.size_bytes));
     TRY(delta_draft_open(&draft, table, &request->state));
     TRY(delta_draft_commit(&draft, &segment, file));
-    buf_init(&body, job->scratch, DELTA_ARENA_BYTES_MAX);
+    buf_init(&body, job->scratch, FOREIGN_ARENA_BYTES_MAX);
     buf_str(&body, STR("{\"requirements\":[{\"type\":\"assert-ref-snapshot-id\",\"ref\":\"main\","
                        "\"snapshot-id\":"));
     if (table->current == NULL)

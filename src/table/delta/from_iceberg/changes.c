@@ -37,7 +37,7 @@ status delta__each_entry(struct delta_job *job, const struct manifest_file *line
                          delta_visit *visit, void *context)
 {
     struct visitor visitor = {job, visit, context};
-    return delta_each_entry(job->store, line, with_metrics, visit_with_job, &visitor, job->diag);
+    return foreign_each_entry(job->store, line, with_metrics, visit_with_job, &visitor, job->diag);
 }
 
 /* --- data files --- */
@@ -54,7 +54,7 @@ static status refuse_second_copy(struct delta_job *job, struct str key)
 static status note_shared(struct delta_job *job, const struct data_entry *entry, struct str key,
                           void *context)
 {
-    struct touched *file = id_set_find(&job->touched, delta_key_id(key));
+    struct touched *file = id_set_find(&job->touched, foreign_key_id(key));
     (void)context;
     if (file == NULL)
         return OK;
@@ -71,7 +71,7 @@ static status note_old(struct delta_job *job, const struct data_entry *entry, st
 {
     struct touched *file;
     (void)context;
-    TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
+    TRY(id_set_add(&job->touched, foreign_key_id(key), job->diag, (void *)&file, NULL));
     file->was_listed = true;
     file->sequence_number = entry->sequence_number;
     return OK;
@@ -82,7 +82,7 @@ static status note_new(struct delta_job *job, const struct data_entry *entry, st
 {
     struct touched *file;
     (void)context;
-    TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
+    TRY(id_set_add(&job->touched, foreign_key_id(key), job->diag, (void *)&file, NULL));
     if (file->is_listed)
         return refuse_second_copy(job, key);
     file->is_listed = true;
@@ -97,7 +97,7 @@ static status note_new(struct delta_job *job, const struct data_entry *entry, st
 static status note_age(struct delta_job *job, const struct data_entry *entry, struct str key,
                        void *context)
 {
-    struct touched *file = id_set_find(&job->touched, delta_key_id(key));
+    struct touched *file = id_set_find(&job->touched, foreign_key_id(key));
     (void)context;
     if (file != NULL)
         file->sequence_number = entry->sequence_number;
@@ -133,13 +133,13 @@ static status take_target(struct targets *targets, struct str path)
 {
     struct delta_job *job = targets->job;
     const struct data_file *deletes = &targets->entry->file;
-    struct str key = delta_key_of_location(job->store->location, path, &targets->arena);
+    struct str key = foreign_key_of_location(job->store->location, path, &targets->arena);
     struct touched *file;
     targets->rows = NULL;
     if (key.data == NULL)
         return NO_MEMORY(job->diag);
     if (!targets->collects) {
-        TRY(id_set_add(&job->touched, delta_key_id(key), job->diag, (void *)&file, NULL));
+        TRY(id_set_add(&job->touched, foreign_key_id(key), job->diag, (void *)&file, NULL));
         file->has_new_deletes = true;
         if (targets->is_new && deletes->referenced_data_file.data == NULL) {
             file->has_loose_deletes = true;
@@ -148,7 +148,7 @@ static status take_target(struct targets *targets, struct str path)
         }
         return OK;
     }
-    if (!needs_vector(file = id_set_find(&job->touched, delta_key_id(key))))
+    if (!needs_vector(file = id_set_find(&job->touched, foreign_key_id(key))))
         return OK;
     struct file_deletes *added = ARENA_NEW(job->arena, struct file_deletes);
     if (added == NULL)
@@ -198,9 +198,9 @@ static status take_targets(struct targets *targets, const struct data_entry *ent
         if (targets->rows == NULL)
             return OK;
     }
-    struct delta_source source =
-        delta_source_of(job->store, file->path, (uint64_t)file->size_bytes);
-    return delta_blame(
+    struct foreign_source source =
+        foreign_source_of(job->store, file->path, (uint64_t)file->size_bytes);
+    return foreign_blame(
         position_file_read(&source.base, take_row, targets, &targets->arena, job->diag), file->path,
         job->diag);
 }
@@ -251,7 +251,7 @@ static status collect_deletes(struct delta_job *job, const struct data_entry *en
 static status check_spec(struct delta_job *job, const struct data_entry *entry, struct str key,
                          void *context)
 {
-    const struct touched *file = id_set_find(&job->touched, delta_key_id(key));
+    const struct touched *file = id_set_find(&job->touched, foreign_key_id(key));
     (void)context;
     if (file == NULL || !file->has_loose_deletes || file->loose_spec == entry->file.spec_id)
         return OK;
@@ -281,9 +281,9 @@ static status each_own(struct delta_job *job, const struct side *side,
 
 static status read_side(struct delta_job *job, const struct json *snapshot, struct side *out)
 {
-    TRY(delta_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
-                                        &out->lines, &out->count),
-                    json_text(snapshot, "manifest-list"), job->diag));
+    TRY(foreign_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
+                                          &out->lines, &out->count),
+                      json_text(snapshot, "manifest-list"), job->diag));
     return ALLOCATE(job->arena, out->is_own, out->count + 1, job->diag);
 }
 
@@ -314,7 +314,7 @@ static status check_shared(struct delta_job *job, const struct side *after)
     TRY(ALLOCATE(job->arena, may_have, after->count + 1, job->diag));
     for (size_t i = 0; i < after->count; i++)
         may_have[i] = !after->is_own[i] && after->lines[i].content == MANIFEST_DATA;
-    TRY(delta_locate(job->store, &job->touched, after->lines, after->count, job->diag, may_have));
+    TRY(foreign_locate(job->store, &job->touched, after->lines, after->count, job->diag, may_have));
     for (size_t i = 0; i < after->count; i++)
         if (may_have[i])
             TRY(delta__each_entry(job, &after->lines[i], false, note_shared, NULL));
@@ -343,8 +343,8 @@ static status compare_deletes(struct targets *targets, const struct side *before
     }
     /* An added file may have been in the table before, and left its deletes behind. */
     if (!collects)
-        TRY(delta_locate_deletes(job->store, &job->touched, after->lines, after->count, job->arena,
-                                 job->diag, &collects));
+        TRY(foreign_locate_deletes(job->store, &job->touched, after->lines, after->count,
+                                   job->arena, job->diag, &collects));
     targets->collects = true;
     for (size_t i = 0; i < after->count && collects; i++)
         if (after->lines[i].content == MANIFEST_DELETES)
@@ -373,7 +373,7 @@ status delta__find_changes(struct delta_job *job)
     TRY(each_own(job, &before, MANIFEST_DATA, note_old, NULL));
     TRY(each_own(job, &after, MANIFEST_DATA, note_new, NULL));
     TRY(check_shared(job, &after));
-    arena_init(&targets.arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&targets.arena, job->store->allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = compare_deletes(&targets, &before, &after);
     arena_deinit(&targets.arena);
     id_set_deinit(&targets.old_files);
@@ -392,7 +392,7 @@ static status read_deleted_rows(struct delta_job *job, const struct touched *fil
         TRY(job->store->read_range(job->store, one->vector, (uint64_t)one->offset,
                                    (size_t)one->size_bytes, out->arena, job->diag, &blob));
         /* A vector includes the position deletes of its file. */
-        return delta_blame(positions_read_blob(out, blob, job->diag), one->vector, job->diag);
+        return foreign_blame(positions_read_blob(out, blob, job->diag), one->vector, job->diag);
     }
     for (const struct file_deletes *one = file->deletes; one != NULL; one = one->next)
         if (one->sequence_number >= file->sequence_number)

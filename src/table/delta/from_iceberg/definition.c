@@ -125,7 +125,7 @@ static status set_member(struct delta_job *job, const char *key, const struct bu
     return json_parse_buf(&text, job->diag, &job->state.metadata);
 }
 
-static status set_schema(struct delta_job *job, const struct delta_columns *old)
+static status set_schema(struct delta_job *job, const struct foreign_columns *old)
 {
     struct buf schema, quoted;
     buf_init(&schema, job->arena, DELTA_ACTION_BYTES_MAX);
@@ -175,7 +175,7 @@ static status check_spec(struct delta_job *job)
 {
     const struct spec *spec = job->request->table->spec;
     for (size_t i = 0; i < job->columns.partition_count; i++) {
-        const struct delta_column *column = job->columns.partitions[i];
+        const struct foreign_column *column = job->columns.partitions[i];
         bool has_it = false;
         for (size_t k = 0; spec != NULL && k < spec->field_count; k++)
             has_it |= spec->fields[k].source_id == column->id &&
@@ -193,7 +193,7 @@ status delta__define_table(struct delta_job *job)
 {
     const struct delta_request *request = job->request;
     const struct table *table = request->table;
-    struct delta_binding binding = {table->schema, NULL, table->last_column_id};
+    struct foreign_binding binding = {table->schema, NULL, table->last_column_id};
     bool has_columns = job->state.metadata != NULL;
     if (table->is_encrypted || property_is_encrypted(table->properties) ||
         table->format_version > 3)
@@ -214,8 +214,8 @@ status delta__define_table(struct delta_job *job)
     }
     if (is_first)
         TRY(delta__had_other_names(job, &job->state.checks_footers));
-    TRY(delta_mapping_of(table, job->arena, job->diag, &binding.mapping));
-    TRY(delta_columns_bind(&job->columns, &binding, job->store->allocator, job->diag));
+    TRY(foreign_mapping_of(table, job->arena, job->diag, &binding.mapping));
+    TRY(foreign_columns_bind(&job->columns, &binding, job->store->allocator, job->diag));
     return check_spec(job);
 }
 

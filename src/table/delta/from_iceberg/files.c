@@ -69,7 +69,7 @@ static bool is_looked_up(const struct touched *file)
 static bool wants(void *context, struct str key)
 {
     struct lookup *lookup = context;
-    const struct touched *file = id_set_find(&lookup->job->touched, delta_key_id(key));
+    const struct touched *file = id_set_find(&lookup->job->touched, foreign_key_id(key));
     return file != NULL && is_looked_up(file);
 }
 
@@ -99,12 +99,12 @@ static status write_loose_stats(struct delta_job *job, const struct delta_action
         stats = NULL;
     int64_t rows = json_i64_or(stats, "numRecords", -1);
     if (rows < 0) {
-        struct delta_footer footer = {
-            delta_location_of_key(job->store->location, add->key, add->arena),
+        struct foreign_footer footer = {
+            foreign_location_of_key(job->store->location, add->key, add->arena),
             (uint64_t)json_i64_or(add->body, "size", 0)};
         TRY(footer.location.data == NULL
                 ? NO_MEMORY(job->diag)
-                : delta_footer_read(job->store, &job->columns, &footer, add->arena, job->diag));
+                : foreign_footer_read(job->store, &job->columns, &footer, add->arena, job->diag));
         rows = footer.file.rows;
     }
     json_writer_init(&w, out);
@@ -151,7 +151,7 @@ static status revise(struct delta_job *job, const struct touched *file,
 static status take_old(void *context, const struct delta_action *add, struct diag *diag)
 {
     struct lookup *lookup = context;
-    struct touched *file = id_set_find(&lookup->job->touched, delta_key_id(add->key));
+    struct touched *file = id_set_find(&lookup->job->touched, foreign_key_id(add->key));
     (void)diag;
     if (file->is_in_log)
         return OK;
@@ -164,7 +164,7 @@ static status take_old(void *context, const struct delta_action *add, struct dia
 static status take_any(void *context, const struct delta_action *add, struct diag *diag)
 {
     struct lookup *lookup = context;
-    struct touched *file = id_set_find(&lookup->job->touched, delta_key_id(add->key));
+    struct touched *file = id_set_find(&lookup->job->touched, foreign_key_id(add->key));
     (void)diag;
     if (file == NULL || !file->is_listed)
         return write_remove(lookup->job, add->body);
@@ -208,9 +208,9 @@ struct adder {
     bool checks_all;
     struct checked {
         struct arena arena;
-        struct delta_footer footer;
+        struct foreign_footer footer;
         const struct spec *spec;
-    } batch[DELTA_BATCH];
+    } batch[FOREIGN_BATCH];
     size_t count;
 };
 
@@ -225,8 +225,8 @@ static bool has_leaf(const struct parquet_file *file, int32_t id)
 /* A column that Iceberg may take from the file's partition, and Delta only from the file. */
 static bool is_from_partition(const struct delta_job *job, const struct spec_field *field)
 {
-    const struct delta_column *column =
-        delta_child_with_id(&job->columns.root, field->source_id, 0);
+    const struct foreign_column *column =
+        foreign_child_with_id(&job->columns.root, field->source_id, 0);
     return column != NULL && !column->is_partition && str_is(field->transform, "identity");
 }
 
@@ -236,7 +236,7 @@ static bool moves_tracked_rows(const struct delta_job *job)
     return !job->changes_data && delta_is_on(&job->state, DELTA_ROW_TRACKING);
 }
 
-static status check_row_ids(const struct delta_job *job, const struct delta_footer *footer,
+static status check_row_ids(const struct delta_job *job, const struct foreign_footer *footer,
                             struct diag *diag)
 {
     struct str name = json_text(delta_configuration(&job->state), DELTA_ROW_ID_COLUMN);
@@ -252,8 +252,8 @@ static status check_one(void *context, size_t index, struct diag *diag)
 {
     struct adder *adder = context;
     struct checked *one = &adder->batch[index];
-    TRY(delta_footer_read(adder->job->store, &adder->job->columns, &one->footer, &one->arena,
-                          diag));
+    TRY(foreign_footer_read(adder->job->store, &adder->job->columns, &one->footer, &one->arena,
+                            diag));
     if (moves_tracked_rows(adder->job))
         TRY(check_row_ids(adder->job, &one->footer, diag));
     for (size_t i = 0; one->spec != NULL && i < one->spec->field_count; i++) {
@@ -321,12 +321,12 @@ static status check_file(struct adder *adder, const struct data_file *file, stru
         return OK;
     struct checked *one = &adder->batch[adder->count++];
     arena_rewind(&one->arena, KEPT_BYTES);
-    one->footer = (struct delta_footer){arena_copy(&one->arena, file->path),
-                                        (uint64_t)file->size_bytes, true};
+    one->footer = (struct foreign_footer){arena_copy(&one->arena, file->path),
+                                          (uint64_t)file->size_bytes, true};
     one->spec = spec;
     if (one->footer.location.data == NULL)
         return NO_MEMORY(job->diag);
-    return adder->count == DELTA_BATCH ? check_batch(adder) : OK;
+    return adder->count == FOREIGN_BATCH ? check_batch(adder) : OK;
 }
 
 static status write_add(struct delta_job *job, const struct data_entry *entry, struct str key,
@@ -334,7 +334,7 @@ static status write_add(struct delta_job *job, const struct data_entry *entry, s
 {
     struct adder *adder = context;
     const struct data_file *file = &entry->file;
-    const struct touched *touched = id_set_find(&job->touched, delta_key_id(key));
+    const struct touched *touched = id_set_find(&job->touched, foreign_key_id(key));
     const struct spec *spec = table_find_spec(job->request->table, file->spec_id);
     struct buf *out = &job->text, stats;
     bool has_vector = false;
@@ -377,7 +377,7 @@ static bool is_plain_name(struct str name)
     return true;
 }
 
-static bool has_odd_names(const struct delta_column *parent)
+static bool has_odd_names(const struct foreign_column *parent)
 {
     for (size_t i = 0; i < parent->child_count; i++)
         if (!is_plain_name(parent->children[i].physical) || has_odd_names(&parent->children[i]))
@@ -386,14 +386,14 @@ static bool has_odd_names(const struct delta_column *parent)
 }
 
 /* Whether the name mapping lets files have a column under another name. */
-static bool has_aliases(const struct delta_column *parent)
+static bool has_aliases(const struct foreign_column *parent)
 {
     const struct json *entry;
     size_t at = 0;
     for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry); at++) {
         const struct json *names = json_get(entry, "names");
-        const struct delta_column *column =
-            delta_child_with_id(parent, (int32_t)json_i64_or(entry, "field-id", 0), at);
+        const struct foreign_column *column =
+            foreign_child_with_id(parent, (int32_t)json_i64_or(entry, "field-id", 0), at);
         struct str name = STR("");
         (void)json_as_str(json_at(names, 0), &name);
         if (column != NULL && parent->type.kind == SCHEMA_STRUCT &&
@@ -415,15 +415,15 @@ static status write_new_files(struct delta_job *job)
     adder->checks_all = job->state.checks_footers || job->columns.is_mapped ||
                         moves_tracked_rows(job) || has_odd_names(&job->columns.root) ||
                         has_aliases(&job->columns.root);
-    arena_init(&adder->arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
-    for (size_t i = 0; i < DELTA_BATCH; i++)
-        arena_init(&adder->batch[i].arena, job->store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&adder->arena, job->store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    for (size_t i = 0; i < FOREIGN_BATCH; i++)
+        arena_init(&adder->batch[i].arena, job->store->allocator, FOREIGN_ARENA_BYTES_MAX);
     for (size_t i = 0; i < job->line_count && is_ok(result); i++)
         if (job->is_new_line[i] && job->lines[i].content == MANIFEST_DATA)
             result = delta__each_entry(job, &job->lines[i], true, write_add, adder);
     if (is_ok(result))
         result = check_batch(adder);
-    for (size_t i = 0; i < DELTA_BATCH; i++)
+    for (size_t i = 0; i < FOREIGN_BATCH; i++)
         arena_deinit(&adder->batch[i].arena);
     arena_deinit(&adder->arena);
     return result;

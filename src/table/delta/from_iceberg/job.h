@@ -21,12 +21,12 @@ struct touched {
 };
 
 struct delta_job {
-    struct delta_store *store;
+    struct foreign_store *store;
     const struct delta_request *request;
     struct arena *arena;
     struct diag *diag;
     struct delta_state state; /* as it will be */
-    struct delta_columns columns;
+    struct foreign_columns columns;
     uint64_t features;
     bool takes_up_log; /* a log exists, but may have any files */
     bool changes_data;
@@ -38,13 +38,13 @@ struct delta_job {
     struct manifest_file *lines; /* of the new snapshot */
     bool *is_new_line;
     size_t line_count;
-    struct id_set touched; /* by delta_key_id */
+    struct id_set touched; /* by foreign_key_id */
     bool keeps_files;      /* of the old snapshot */
 
     /* text.c */
     struct arena text_arena;
     struct buf text;
-    struct delta_piece *parts;
+    struct foreign_piece *parts;
     size_t part_count, part_capacity;
     struct str name;
 
@@ -54,7 +54,8 @@ struct delta_job {
 
 /* schema.c: writes the schemaString for the table's schema. `old` are the columns so far, or NULL.
  * Notes features, dropped columns and defects in the job. */
-status delta__write_schema(struct delta_job *job, const struct delta_columns *old, struct buf *out);
+status delta__write_schema(struct delta_job *job, const struct foreign_columns *old,
+                           struct buf *out);
 /* Whether a file of the table may have a column under another name than the table. */
 status delta__had_other_names(struct delta_job *job, bool *out);
 /* Notes a name that no new column may have. */

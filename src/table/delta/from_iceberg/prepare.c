@@ -232,7 +232,7 @@ static status write_change(struct delta_job *job)
 /* Iceberg's writers could break the rule while the log is off. */
 static status check_end(struct delta_job *job)
 {
-    struct delta_columns columns;
+    struct foreign_columns columns;
     TRY(delta_columns_parse(job->state.metadata, job->arena, job->diag, &columns));
     if (columns.rule.size > 0)
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
@@ -270,7 +270,7 @@ static status write_updates(struct delta_job *job, const struct delta_state *bef
     /* The files of Delta's writers have no field ids. */
     if (request->to > DELTA_CLOSED && job->state.metadata != before->metadata) {
         delta_write_mapping(&job->columns, configuration, &mapping);
-        delta_update_property(DELTA_NAME_MAPPING, buf_view(&mapping), &updates);
+        foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&mapping), &updates);
     }
     *out = buf_view(&updates);
     TRY(buf_finish(&mapping, "a name mapping", job->diag));
@@ -292,7 +292,7 @@ static status publish_now(struct delta_job *job, uint64_t *out_bytes)
 
 static status write_commit(struct delta_job *job, struct delta_prepared *out)
 {
-    struct delta_store *store = job->store;
+    struct foreign_store *store = job->store;
     struct delta_state before;
     char uuid[UUID_TEXT_SIZE];
     TRY(find_start(job, &before));
@@ -319,7 +319,7 @@ static status write_commit(struct delta_job *job, struct delta_prepared *out)
                              &out->size_bytes);
 }
 
-status delta_prepare(struct delta_store *store, const struct delta_request *request,
+status delta_prepare(struct foreign_store *store, const struct delta_request *request,
                      struct arena *arena, struct diag *diag, struct delta_prepared *out)
 {
     struct delta_job job = {.store = store,
@@ -329,7 +329,7 @@ status delta_prepare(struct delta_store *store, const struct delta_request *requ
                             .schema_defect = STR(""),
                             .touched = {store->allocator, sizeof(struct touched)},
                             .vectors.store = store};
-    arena_init(&job.text_arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&job.text_arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     buf_init(&job.text, &job.text_arena, 2 * (size_t)DELTA_ACTION_BYTES_MAX);
     buf_init(&job.former, arena, DELTA_ACTION_BYTES_MAX);
     status result = write_commit(&job, out);

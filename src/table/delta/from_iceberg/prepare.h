@@ -27,5 +27,5 @@ struct delta_prepared {
 
 /* ILLEGAL_ARGUMENT: Delta's readers would misread the table, and the message says why.
  * COMMIT_FAILED: a table that is adopted has a newer version. */
-status delta_prepare(struct delta_store *store, const struct delta_request *request,
+status delta_prepare(struct foreign_store *store, const struct delta_request *request,
                      struct arena *arena, struct diag *diag, struct delta_prepared *out);

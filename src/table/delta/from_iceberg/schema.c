@@ -29,12 +29,12 @@ static status refuse(const struct delta_job *job, const struct schema_field *fie
 }
 
 static status write_leaf(struct delta_job *job, const struct schema_field *field,
-                         const struct delta_column *old, struct buf *out)
+                         const struct foreign_column *old, struct buf *out)
 {
     struct lake_type type = lake_type_of(field);
     job->features |= field->type == SCHEMA_TIMESTAMP ? DELTA_HAS(NTZ) : 0;
     if (old != NULL && old->type.kind == type.kind && type.kind != SCHEMA_DECIMAL) {
-        json_write_string(out, old->delta_type);
+        json_write_string(out, old->spark_type);
         return OK;
     }
     switch ((int)field->type) {
@@ -56,20 +56,20 @@ static status write_leaf(struct delta_job *job, const struct schema_field *field
     case SCHEMA_BINARY: break;
     default: return refuse(job, field, "has a type that Delta lacks");
     }
-    delta_write_iceberg_type(type, out);
+    foreign_write_iceberg_type(type, out);
     return OK;
 }
 
 static status write_fields(struct delta_job *job, const struct json *type,
-                           const struct delta_column *old, struct buf *out);
+                           const struct foreign_column *old, struct buf *out);
 
 /* `type` is the field's type in the schema's JSON. */
 static status write_type(struct delta_job *job, int64_t id, const struct json *type,
-                         const struct delta_column *old, struct buf *out)
+                         const struct foreign_column *old, struct buf *out)
 {
     const struct schema *schema = job->request->table->schema;
     const struct schema_field *field = schema_field_by_id(schema, (int32_t)id);
-    const struct delta_column *inner =
+    const struct foreign_column *inner =
         old != NULL && old->type.kind == field->type ? old->children : NULL;
     if (field->type == SCHEMA_STRUCT)
         return write_fields(job, type, inner != NULL ? old : NULL, out);
@@ -91,7 +91,7 @@ static status write_type(struct delta_job *job, int64_t id, const struct json *t
 }
 
 static status write_field(struct delta_job *job, const struct json *json,
-                          const struct delta_column *old, struct buf *out)
+                          const struct foreign_column *old, struct buf *out)
 {
     static const char *const comment[] = {"comment", NULL};
     int64_t id = json_i64_or(json, "id", 0);
@@ -116,7 +116,7 @@ static status write_field(struct delta_job *job, const struct json *json,
 }
 
 static status write_fields(struct delta_job *job, const struct json *type,
-                           const struct delta_column *old, struct buf *out)
+                           const struct foreign_column *old, struct buf *out)
 {
     const struct json *fields = json_get(type, "fields"), *json;
     struct str *names = ARENA_ARRAY(job->arena, struct str, json_size(fields) + 1);
@@ -133,8 +133,8 @@ static status write_fields(struct delta_job *job, const struct json *type,
                             STR_ARG(str_cut(names[i], NAME_SHOWN)),
                             STR_ARG(str_cut(names[count], NAME_SHOWN)));
         buf_str(out, count > 0 ? STR(",") : STR(""));
-        TRY(write_field(job, json, old == NULL ? NULL : delta_child_named(old, names[count], count),
-                        out));
+        TRY(write_field(job, json,
+                        old == NULL ? NULL : foreign_child_named(old, names[count], count), out));
     }
     buf_str(out, STR("]}"));
     return OK;
@@ -194,7 +194,8 @@ static status compare_schemas(struct delta_job *job, const struct schema *before
     return job->schema_defect.data != NULL ? OK : NO_MEMORY(job->diag);
 }
 
-status delta__write_schema(struct delta_job *job, const struct delta_columns *old, struct buf *out)
+status delta__write_schema(struct delta_job *job, const struct foreign_columns *old,
+                           struct buf *out)
 {
     TRY(write_fields(job, job->request->table->schema_json, old == NULL ? NULL : &old->root, out));
     return old == NULL ? OK : compare_schemas(job, job->request->schema);

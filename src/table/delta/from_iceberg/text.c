@@ -17,8 +17,8 @@ status delta__end_line(struct delta_job *job)
                      STR_ARG(job->store->location), STR_ARG(job->name), job->part_count);
     if (!ARENA_GROW(job->arena, job->parts, job->part_count, job->part_capacity))
         return NO_MEMORY(job->diag);
-    TRY(delta_put(job->store, location, buf_view(&job->text), job->diag));
-    job->parts[job->part_count++] = (struct delta_piece){{NULL, job->text.size}, location};
+    TRY(foreign_put(job->store, location, buf_view(&job->text), job->diag));
+    job->parts[job->part_count++] = (struct foreign_piece){{NULL, job->text.size}, location};
     buf_clear(&job->text);
     return OK;
 }
@@ -28,7 +28,7 @@ status delta__store_text(struct delta_job *job, struct str location, uint64_t *o
     if (location.data == NULL ||
         !ARENA_GROW(job->arena, job->parts, job->part_count, job->part_capacity))
         return NO_MEMORY(job->diag);
-    job->parts[job->part_count] = (struct delta_piece){.bytes = buf_view(&job->text)};
+    job->parts[job->part_count] = (struct foreign_piece){.bytes = buf_view(&job->text)};
     TRY(job->store->put_new(job->store, location, job->parts,
                             job->part_count + (job->text.size > 0), job->diag));
     *out_bytes = job->text.size;

@@ -17,13 +17,13 @@ struct commit {
     struct str location;
     struct str text; /* data == NULL: it is too large to be kept */
     struct delta_commit_info info;
-    struct delta_changes changes;
+    struct foreign_changes changes;
     struct delta_spellings spellings, second_adds;
     size_t added_count, revised_count;
     bool changes_data;
     bool adds_again; /* a file that the table has; its new statistics may hide rows */
     bool is_unclear; /* it names a path more often than a new vector needs */
-    struct delta_snapshot snapshot;
+    struct foreign_snapshot snapshot;
 };
 
 static status read_actions(struct commit *commit, unsigned kinds,
@@ -45,7 +45,7 @@ static bool only_grows_vectors(struct str operation)
 static status note_action(void *context, const struct delta_action *action, struct diag *diag)
 {
     struct commit *commit = context;
-    struct delta_change *change;
+    struct foreign_change *change;
     bool changes_data = true, is_add = action->kind == DELTA_ADD;
     delta_note_info(action, &commit->info);
     if (action->kind == DELTA_COMMIT_INFO)
@@ -53,14 +53,15 @@ static status note_action(void *context, const struct delta_action *action, stru
             only_grows_vectors(json_text(action->body, "operation"));
     if (!is_add && action->kind != DELTA_REMOVE)
         return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
-    if (commit->draft->is_checked && !delta_key_is_inside(json_text(action->body, "path")))
+    if (commit->draft->is_checked && !foreign_key_is_inside(json_text(action->body, "path")))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the path %.*s is absolute, and some readers would take it for another file",
                     STR_ARG(str_cut(json_text(action->body, "path"), 300)));
     if (commit->draft->is_checked)
         TRY(is_add ? delta_spelling_check_add(action, diag)
                    : delta_spellings_note(&commit->spellings, action, diag));
-    TRY(id_set_add(&commit->changes.paths, delta_key_id(action->key), diag, (void *)&change, NULL));
+    TRY(id_set_add(&commit->changes.paths, foreign_key_id(action->key), diag, (void *)&change,
+                   NULL));
     (void)json_as_bool(json_get(action->body, "dataChange"), &changes_data);
     int64_t rows = json_i64_or(action->vector, "cardinality", 0);
     bool is_revised = change->is_added || change->is_removed;
@@ -80,7 +81,8 @@ static status note_action(void *context, const struct delta_action *action, stru
 static status add_file(void *context, const struct delta_action *add, struct diag *diag)
 {
     struct commit *commit = context;
-    const struct delta_change *change = id_set_find(&commit->changes.paths, delta_key_id(add->key));
+    const struct foreign_change *change =
+        id_set_find(&commit->changes.paths, foreign_key_id(add->key));
     if (change == NULL || !change->is_added)
         return FAIL(diag, ILLEGAL_ARGUMENT, "a Delta commit has changed while it was read");
     commit->adds_again |= change->is_found;
@@ -103,22 +105,22 @@ static const char *operation_of(const struct commit *commit)
 static status make_snapshot(struct commit *commit)
 {
     status result = OK;
-    TRY_OUT(result, delta_snapshot_init(&commit->snapshot, commit->draft));
-    TRY_OUT(result, delta_carry_old_files(&commit->snapshot, &commit->changes));
+    TRY_OUT(result, foreign_snapshot_init(&commit->snapshot, commit->draft));
+    TRY_OUT(result, foreign_carry_old_files(&commit->snapshot, &commit->changes));
     if (commit->changes.needs_rebuild)
         goto out;
     TRY_OUT(result, read_actions(commit, 1U << DELTA_ADD, add_file));
-    TRY_OUT(result, delta_snapshot_flush(&commit->snapshot));
-    TRY_OUT(result, delta_snapshot_finish(&commit->snapshot, operation_of(commit)));
+    TRY_OUT(result, foreign_snapshot_flush(&commit->snapshot));
+    TRY_OUT(result, foreign_snapshot_finish(&commit->snapshot, operation_of(commit)));
 out:
-    delta_snapshot_deinit(&commit->snapshot);
+    foreign_snapshot_deinit(&commit->snapshot);
     return result;
 }
 
 /* --- all files anew --- */
 
 struct rebuild {
-    struct delta_snapshot snapshot;
+    struct foreign_snapshot snapshot;
     struct id_set paths;
 };
 
@@ -126,7 +128,7 @@ static status add_live_file(void *context, const struct delta_action *add, struc
 {
     struct rebuild *rebuild = context;
     bool is_new = false;
-    TRY(id_set_add(&rebuild->paths, delta_key_id(add->key), diag, NULL, &is_new));
+    TRY(id_set_add(&rebuild->paths, foreign_key_id(add->key), diag, NULL, &is_new));
     if (!is_new)
         return FAIL(diag, ILLEGAL_ARGUMENT, "the Delta log has the file %.*s twice",
                     STR_ARG(str_cut(add->key, 300)));
@@ -141,15 +143,15 @@ static status replace_all_files(struct delta_draft *draft, const struct delta_se
     const struct json *parent = table_current_json(&draft->table);
     bool only_adds = false;
     status result = OK;
-    TRY_OUT(result, delta_snapshot_init(&rebuild.snapshot, draft));
-    delta_snapshot_remove_all(&rebuild.snapshot);
+    TRY_OUT(result, foreign_snapshot_init(&rebuild.snapshot, draft));
+    foreign_snapshot_remove_all(&rebuild.snapshot);
     TRY_OUT(result, delta_replay(segment, &reading, draft->diag));
-    TRY_OUT(result, delta_snapshot_flush(&rebuild.snapshot));
+    TRY_OUT(result, foreign_snapshot_flush(&rebuild.snapshot));
     only_adds = parent == NULL && rebuild.snapshot.writer.added.position_deletes == 0;
     if (parent != NULL || rebuild.paths.count > 0)
-        result = delta_snapshot_finish(&rebuild.snapshot, only_adds ? "append" : "overwrite");
+        result = foreign_snapshot_finish(&rebuild.snapshot, only_adds ? "append" : "overwrite");
 out:
-    delta_snapshot_deinit(&rebuild.snapshot);
+    foreign_snapshot_deinit(&rebuild.snapshot);
     id_set_deinit(&rebuild.paths);
     return result;
 }
@@ -204,15 +206,16 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
 status delta_draft_commit(struct delta_draft *draft, const struct delta_segment *segment,
                           struct str location)
 {
-    struct delta_store *store = draft->store;
-    struct commit commit = {.draft = draft,
-                            .before = draft->state,
-                            .location = location,
-                            .changes = {.paths = {store->allocator, sizeof(struct delta_change)}}};
+    struct foreign_store *store = draft->store;
+    struct commit commit = {
+        .draft = draft,
+        .before = draft->state,
+        .location = location,
+        .changes = {.paths = {store->allocator, sizeof(struct foreign_change)}}};
     struct arena arena;
     if (location.data == NULL)
         return NO_MEMORY(draft->diag);
-    arena_init(&arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     delta_spellings_init(&commit.spellings, store->allocator);
     delta_spellings_init(&commit.second_adds, store->allocator);
     status result = store->reader.read(&store->reader, location, SMALL_COMMIT_BYTES, &arena,

@@ -9,8 +9,8 @@
 
 enum { TEXT_BYTES_MAX = 512 << 20 };
 
-status delta_draft_write_commit(const struct delta_draft *draft, const struct table *table,
-                                struct str *out)
+status foreign_draft_write_commit(const struct delta_draft *draft, const struct table *table,
+                                  struct str *out)
 {
     struct buf body;
     TRY(buf_finish(&draft->updates, "a commit", draft->diag));
@@ -40,7 +40,7 @@ static void write_text(struct buf *out, const char *before, struct str text)
     json_write_string(out, text);
 }
 
-void delta_write_property(struct buf *out, struct str name, struct str value)
+void foreign_write_property(struct buf *out, struct str name, struct str value)
 {
     write_text(out, ",", name);
     write_text(out, ":", value);
@@ -54,9 +54,9 @@ static status write_properties(const struct delta_draft *draft, const struct buf
     buf_init(&mapping, draft->arena, TEXT_BYTES_MAX);
     json_write(&mapping, draft->mapping);
     buf_str(out, STR(",\"properties\":{\"write.parquet.compression-codec\":\"zstd\""));
-    delta_write_property(out, STR("write.metadata.path"),
-                         table_property(&draft->table, "write.metadata.path"));
-    delta_write_property(out, STR(DELTA_NAME_MAPPING), buf_view(&mapping));
+    foreign_write_property(out, STR("write.metadata.path"),
+                           table_property(&draft->table, "write.metadata.path"));
+    foreign_write_property(out, STR(FOREIGN_NAME_MAPPING), buf_view(&mapping));
     buf_str(out, buf_view(own));
     buf_byte(out, '}');
     return buf_finish(&mapping, "a name mapping", draft->diag);
@@ -85,8 +85,8 @@ static status write_history(const struct delta_draft *draft, struct buf *out)
     return OK;
 }
 
-status delta_draft_write_metadata(const struct delta_draft *draft, const struct buf *properties,
-                                  struct str *out_location)
+status foreign_draft_write_metadata(const struct delta_draft *draft, const struct buf *properties,
+                                    struct str *out_location)
 {
     const struct table *table = &draft->table;
     struct buf out;
@@ -117,5 +117,5 @@ status delta_draft_write_metadata(const struct delta_draft *draft, const struct 
     *out_location =
         arena_printf(draft->arena, "%.*s/00000-%.*s.metadata.json",
                      STR_ARG(table_property(table, "write.metadata.path")), STR_ARG(table->uuid));
-    return delta_put(draft->store, *out_location, buf_view(&out), draft->diag);
+    return foreign_put(draft->store, *out_location, buf_view(&out), draft->diag);
 }

@@ -95,7 +95,7 @@ static status define_schema(struct delta_draft *draft, bool *out_is_new)
         table->format_version = 3;
         table->next_row_id = 0;
     }
-    delta_write_iceberg_schema(&draft->columns, table->schema_json, &text);
+    foreign_write_iceberg_schema(&draft->columns, table->schema_json, &text);
     TRY(json_parse_buf(&text, draft->diag, &json));
     TRY(schema_parse(draft->arena, json, draft->diag, &schema));
     TRY(schema_validate(schema, table->format_version, draft->diag));
@@ -112,7 +112,7 @@ static status define_mapping(struct delta_draft *draft)
     delta_write_mapping(&draft->columns, delta_configuration(&draft->state), &text);
     TRY(json_parse_buf(&text, draft->diag, &mapping));
     if (draft->mapping == NULL || !json_equal(mapping, draft->mapping))
-        delta_update_property(DELTA_NAME_MAPPING, buf_view(&text), &draft->own_updates);
+        foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&text), &draft->own_updates);
     draft->mapping = mapping;
     return OK;
 }
@@ -132,7 +132,7 @@ static int32_t partition_field_id(struct table *table, int32_t source)
 }
 
 /* A column may have been renamed since its spec was made. */
-static bool is_spec_of(const struct spec *spec, const struct delta_columns *columns)
+static bool is_spec_of(const struct spec *spec, const struct foreign_columns *columns)
 {
     bool is_same = spec->field_count == columns->partition_count;
     for (size_t i = 0; is_same && i < spec->field_count; i++)
@@ -156,7 +156,7 @@ static status add_spec(struct delta_draft *draft, struct buf *updates)
     }
     buf_printf(&text, "{\"spec-id\":%lld,\"fields\":[", (long long)id);
     for (size_t i = 0; i < draft->columns.partition_count; i++) {
-        const struct delta_column *column = draft->columns.partitions[i];
+        const struct foreign_column *column = draft->columns.partitions[i];
         buf_printf(&text,
                    "%s{\"source-id\":%d,\"field-id\":%d,\"transform\":\"identity\",\"name\":",
                    i > 0 ? "," : "", column->id, partition_field_id(table, column->id));
@@ -192,7 +192,7 @@ static status define_spec(struct delta_draft *draft, bool is_partitioned_anew)
     return OK;
 }
 
-static bool has_same_partitions(const struct delta_columns *a, const struct delta_columns *b)
+static bool has_same_partitions(const struct foreign_columns *a, const struct foreign_columns *b)
 {
     bool is_same = a->partition_count == b->partition_count;
     for (size_t i = 0; is_same && i < a->partition_count; i++)
@@ -205,15 +205,15 @@ static bool has_same_partitions(const struct delta_columns *a, const struct delt
 status delta__define(struct delta_draft *draft, const struct delta_state *before, bool *out_is_new)
 {
     const struct delta_state *state = &draft->state;
-    const struct delta_columns old = draft->columns;
+    const struct foreign_columns old = draft->columns;
     struct table *table = &draft->table;
-    struct delta_binding binding = {table->schema, draft->mapping, table->last_column_id};
+    struct foreign_binding binding = {table->schema, draft->mapping, table->last_column_id};
     bool is_first = table->schema == NULL, is_opened = !is_first && old.root.child_count == 0;
     TRY(delta_protocol_check(state->protocol, draft->is_checked, draft->diag));
     TRY(delta_columns_parse(state->metadata, draft->arena, draft->diag, &draft->columns));
-    draft->columns.is_foreign = draft->foreign.key.size > 0;
+    draft->columns.is_hive_style = draft->foreign.key.size > 0;
     status bound =
-        delta_columns_bind(&draft->columns, &binding, draft->arena->allocator, draft->diag);
+        foreign_columns_bind(&draft->columns, &binding, draft->arena->allocator, draft->diag);
     draft->has_other_ids = binding.has_other_ids;
     TRY(bound);
     if (!str_eq(json_text(state->metadata, "schemaString"),
@@ -226,7 +226,7 @@ status delta__define(struct delta_draft *draft, const struct delta_state *before
     *out_is_new |= is_partitioned_anew;
     TRY(define_spec(draft, is_partitioned_anew));
     if (is_first)
-        buf_str(&draft->updates, STR(DELTA_UNSORTED));
+        buf_str(&draft->updates, STR(FOREIGN_UNSORTED));
     TRY(define_mapping(draft));
     if (!is_opened)
         delta_update_settings(delta_configuration(state), delta_configuration(before),
@@ -238,7 +238,7 @@ status delta__define(struct delta_draft *draft, const struct delta_state *before
 static void begin(struct delta_draft *draft)
 {
     draft->updates = draft->own_updates = draft->snapshots = text_of(draft);
-    draft->columns = (struct delta_columns){.partition_count = 0};
+    draft->columns = (struct foreign_columns){.partition_count = 0};
     draft->mapping = NULL;
     draft->has_other_ids = false;
 }
@@ -251,7 +251,7 @@ status delta_draft_open(struct delta_draft *draft, const struct table *table,
     draft->table = *table;
     draft->state = state != NULL ? *state : (struct delta_state){.version = -1};
     draft->spec = table->spec;
-    TRY(delta_mapping_of(table, draft->arena, draft->diag, &draft->mapping));
+    TRY(foreign_mapping_of(table, draft->arena, draft->diag, &draft->mapping));
     return state != NULL ? delta__define(draft, state, &is_new) : OK;
 }
 
@@ -259,7 +259,7 @@ status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t fo
 {
     struct buf text = text_of(draft);
     struct str folder =
-        arena_printf(draft->arena, "%.*s/" DELTA_ICEBERG_FOLDER, STR_ARG(draft->store->location));
+        arena_printf(draft->arena, "%.*s/" FOREIGN_ICEBERG_FOLDER, STR_ARG(draft->store->location));
     if (folder.data == NULL)
         return NO_MEMORY(draft->diag);
     begin(draft);
@@ -271,7 +271,7 @@ status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t fo
     buf_str(&text, STR("{\"write.metadata.path\":"));
     json_write_string(&text, folder);
     buf_byte(&text, '}');
-    delta_update_property("write.metadata.path", folder, &draft->own_updates);
+    foreign_update_property("write.metadata.path", folder, &draft->own_updates);
     return json_parse_buf(&text, draft->diag, &draft->table.properties);
 }
 

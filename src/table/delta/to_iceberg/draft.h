@@ -13,7 +13,7 @@
 #define DELTA_SUMMARY_VERSION "delta-log.version"
 
 struct delta_draft {
-    struct delta_store *store;
+    struct foreign_store *store;
     struct arena *arena; /* for all that is here */
     struct diag *diag;
     bool is_checked; /* a client is committing: what is unusual is refused, and not read past */
@@ -22,7 +22,7 @@ struct delta_draft {
 
     struct table table; /* it has no `snapshots`, only the current one */
     struct delta_state state;
-    struct delta_columns columns;
+    struct foreign_columns columns;
     const struct json *mapping;
     struct metrics_plan plan;
     const struct spec *spec; /* of the files that Delta's writers add */
@@ -31,7 +31,7 @@ struct delta_draft {
      * needed to show its files as Iceberg. */
     struct buf updates, own_updates;
     struct buf snapshots; /* the new ones, a comma before each */
-    bool has_other_ids;   /* why it has failed (struct delta_binding) */
+    bool has_other_ids;   /* why it has failed (struct foreign_binding) */
 };
 
 /* Continues `table`, whose log has `state`; NULL: it has none. The caller has set the members above
@@ -68,10 +68,10 @@ status delta_draft_rebuild(struct delta_draft *draft, const struct delta_segment
 /* --- documents.c --- */
 
 /* The commit that makes the draft of `table`, which it was opened with. */
-status delta_draft_write_commit(const struct delta_draft *draft, const struct table *table,
-                                struct str *out);
+status foreign_draft_write_commit(const struct delta_draft *draft, const struct table *table,
+                                  struct str *out);
 /* Appends a member of an object, after a comma. */
-void delta_write_property(struct buf *out, struct str name, struct str value);
+void foreign_write_property(struct buf *out, struct str name, struct str value);
 /* Stores the first metadata file of a draft that was created. `properties` has such members. */
-status delta_draft_write_metadata(const struct delta_draft *draft, const struct buf *properties,
-                                  struct str *out_location);
+status foreign_draft_write_metadata(const struct delta_draft *draft, const struct buf *properties,
+                                    struct str *out_location);

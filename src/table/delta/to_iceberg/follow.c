@@ -25,7 +25,7 @@ static status take_info(void *context, const struct delta_action *action, struct
 }
 
 /* 0: the commit is gone, or names no time. */
-static status time_of(struct delta_store *store, int64_t version, struct arena *arena,
+static status time_of(struct foreign_store *store, int64_t version, struct arena *arena,
                       struct diag *diag, int64_t *out)
 {
     struct delta_commit_info info = {0};
@@ -40,7 +40,7 @@ static status time_of(struct delta_store *store, int64_t version, struct arena *
     return OK;
 }
 
-status delta_follow_is_replaced(struct delta_store *store, const struct delta_state *known,
+status delta_follow_is_replaced(struct foreign_store *store, const struct delta_state *known,
                                 struct arena *arena, struct diag *diag, bool *out)
 {
     int64_t timestamp_ms = 0;
@@ -49,7 +49,7 @@ status delta_follow_is_replaced(struct delta_store *store, const struct delta_st
     return OK;
 }
 
-static status list_log(struct delta_store *store, struct arena *arena, struct diag *diag,
+static status list_log(struct foreign_store *store, struct arena *arena, struct diag *diag,
                        struct delta_listing *out)
 {
     TRY(delta_log_list(store, arena, diag, out));
@@ -121,20 +121,20 @@ static status write_body(struct delta_draft *draft, const struct table *table, s
     struct str state;
     TRY(check_writers(&draft->state, table->uuid, draft->diag));
     TRY(state_text(draft, &state));
-    delta_update_property(DELTA_FOLLOWED, state, &draft->own_updates);
-    return delta_draft_write_commit(draft, table, out);
+    foreign_update_property(DELTA_FOLLOWED, state, &draft->own_updates);
+    return foreign_draft_write_commit(draft, table, out);
 }
 
 /* *out_is_done is false if a whole version must be read (F1). */
 static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_is_current)
 {
-    struct delta_store *store = draft->store;
+    struct foreign_store *store = draft->store;
     const struct delta_state *state = &draft->state;
     bool is_replaced = false, has_next = false;
     TRY(delta_follow_is_replaced(store, state, draft->arena, draft->diag, &is_replaced));
-    TRY(delta_exists(store,
-                     delta_log_file(store->location, state->version + 1, ".json", draft->arena),
-                     draft->diag, &has_next));
+    TRY(foreign_exists(store,
+                       delta_log_file(store->location, state->version + 1, ".json", draft->arena),
+                       draft->diag, &has_next));
     if (state->must_rebuild || is_replaced)
         return OK;
     *out_is_current = !has_next;
@@ -148,7 +148,7 @@ static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_i
     return OK;
 }
 
-status delta_follow(struct delta_store *store, const struct table *table, struct arena *arena,
+status delta_follow(struct foreign_store *store, const struct table *table, struct arena *arena,
                     struct diag *diag, struct str *out_body, int64_t *out_version)
 {
     struct delta_draft draft = {store, arena, diag};
@@ -184,22 +184,23 @@ status delta_follow(struct delta_store *store, const struct table *table, struct
 /* --- importing --- */
 
 struct probe {
-    struct delta_store *store;
+    struct foreign_store *store;
     bool is_whole;
 };
 
 static status probe_removed(void *context, const struct delta_action *removal, struct diag *diag)
 {
     struct probe *probe = context;
-    struct delta_store *store = probe->store;
+    struct foreign_store *store = probe->store;
     struct str keys[] = {removal->key, STR("")};
     if (removal->vector != NULL)
         TRY(delta_vector_file(store->location, removal->vector, removal->arena, diag, &keys[1]));
     for (size_t i = 0; i < COUNTOF(keys) && probe->is_whole; i++) {
-        probe->is_whole = delta_key_is_inside(keys[i]);
+        probe->is_whole = foreign_key_is_inside(keys[i]);
         if (probe->is_whole && keys[i].size > 0)
-            TRY(delta_exists(store, delta_location_of_key(store->location, keys[i], removal->arena),
-                             diag, &probe->is_whole));
+            TRY(foreign_exists(store,
+                               foreign_location_of_key(store->location, keys[i], removal->arena),
+                               diag, &probe->is_whole));
     }
     return OK;
 }
@@ -259,20 +260,20 @@ static status write_metadata(const struct delta_draft *draft, struct str *out_lo
     struct buf own;
     TRY(state_text(draft, &state));
     buf_init(&own, draft->arena, TEXT_BYTES_MAX);
-    delta_write_property(&own, STR(DELTA_ENABLED), STR("true"));
-    delta_write_property(&own, STR(DELTA_WRITERS), STR("path"));
-    delta_write_property(&own, STR("gc.enabled"), STR("false"));
+    foreign_write_property(&own, STR(DELTA_ENABLED), STR("true"));
+    foreign_write_property(&own, STR(DELTA_WRITERS), STR("path"));
+    foreign_write_property(&own, STR("gc.enabled"), STR("false"));
     if (property_flag(delta_configuration(&draft->state), "gc.enabled", true))
-        delta_write_property(&own, STR(GC_UNTIL_ADOPTED), STR("true"));
-    delta_write_property(&own, STR(DELTA_FOLLOWED), state);
+        foreign_write_property(&own, STR(GC_UNTIL_ADOPTED), STR("true"));
+    foreign_write_property(&own, STR(DELTA_FOLLOWED), state);
     for (struct json_iter iter = json_iter(delta_configuration(&draft->state));
          json_next(&iter, &key, &value);)
         if (str_starts(key, STR("delta.")) && json_as_str(value, &state))
-            delta_write_property(&own, key, state);
-    return delta_draft_write_metadata(draft, &own, out_location);
+            foreign_write_property(&own, key, state);
+    return foreign_draft_write_metadata(draft, &own, out_location);
 }
 
-status delta_import(struct delta_store *store, struct arena *arena, struct diag *diag,
+status delta_import(struct foreign_store *store, struct arena *arena, struct diag *diag,
                     struct delta_imported *out)
 {
     struct delta_draft draft = {store, arena, diag};

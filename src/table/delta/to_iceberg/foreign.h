@@ -18,5 +18,5 @@ status foreign_define(struct delta_draft *draft, struct str schema, struct str p
                       bool *out_is_new);
 /* `key` is the path below the table's folder. `values` are those of the partition columns, as texts
  * by their names; it may be NULL. */
-status foreign_add(struct delta_snapshot *snapshot, struct str key, uint64_t size_bytes,
+status foreign_add(struct foreign_snapshot *snapshot, struct str key, uint64_t size_bytes,
                    const struct json *values);

@@ -16,60 +16,60 @@ enum { KEPT_BYTES = 128 << 10 };
 
 static status read_one(void *context, size_t index, struct diag *diag)
 {
-    struct delta_snapshot *snapshot = context;
+    struct foreign_snapshot *snapshot = context;
     struct delta_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[index];
-    struct delta_footer footer = {one->file.path, (uint64_t)one->file.size_bytes, draft->is_checked,
-                                  one->has_old_times, one->file.partition};
+    struct foreign_footer footer = {one->file.path, (uint64_t)one->file.size_bytes,
+                                    draft->is_checked, one->has_old_times, one->file.partition};
     if (one->vector != NULL)
         TRY(delta_vector_read(draft->store, one->vector, diag, &one->deleted));
     if (one->is_known)
         return OK;
-    TRY(delta_footer_read(draft->store, &draft->columns, &footer, &one->arena, diag));
+    TRY(foreign_footer_read(draft->store, &draft->columns, &footer, &one->arena, diag));
     return parquet_metrics(&one->arena, &footer.file, &draft->plan, diag, &one->file);
 }
 
-static status put_added(struct delta_snapshot *snapshot, const struct data_file *file)
+static status put_added(struct foreign_snapshot *snapshot, const struct data_file *file)
 {
     const struct data_entry entry = {.file = *file,
                                      .status_of = MANIFEST_ADDED,
                                      .snapshot_id = snapshot->writer.base.snapshot_id,
                                      .sequence_number = DATA_INHERITS,
                                      .file_sequence_number = DATA_INHERITS};
-    return delta_snapshot_put(snapshot, &entry);
+    return foreign_snapshot_put(snapshot, &entry);
 }
 
-static status put_positions(struct delta_snapshot *snapshot, struct new_file *one)
+static status put_positions(struct foreign_snapshot *snapshot, struct new_file *one)
 {
     struct delta_draft *draft = snapshot->draft;
     struct data_metric paths = {DATA_FILE_PATH_ID, -1, -1, -1, -1, one->file.path, one->file.path};
-    struct data_file deletes = {.content = MANIFEST_FILE_POSITION_DELETES,
-                                .spec_id = one->file.spec_id,
-                                .path =
-                                    delta_snapshot_file(snapshot, "-deletes.parquet", &one->arena),
-                                .format = STR("PARQUET"),
-                                .partition = one->file.partition,
-                                .partition_count = one->file.partition_count,
-                                .record_count = (int64_t)positions_count(&one->deleted),
-                                .metrics = &paths,
-                                .metric_count = 1,
-                                .referenced_data_file = one->file.path};
+    struct data_file deletes = {
+        .content = MANIFEST_FILE_POSITION_DELETES,
+        .spec_id = one->file.spec_id,
+        .path = foreign_snapshot_file(snapshot, "-deletes.parquet", &one->arena),
+        .format = STR("PARQUET"),
+        .partition = one->file.partition,
+        .partition_count = one->file.partition_count,
+        .record_count = (int64_t)positions_count(&one->deleted),
+        .metrics = &paths,
+        .metric_count = 1,
+        .referenced_data_file = one->file.path};
     struct str bytes;
     TRY(position_file_write(one->file.path, &one->deleted, &one->arena, draft->diag, &bytes));
-    TRY(delta_put(draft->store, deletes.path, bytes, draft->diag));
+    TRY(foreign_put(draft->store, deletes.path, bytes, draft->diag));
     deletes.size_bytes = (int64_t)bytes.size;
     return put_added(snapshot, &deletes);
 }
 
 /* Each vector gets a Puffin file of its own. When DuckDB 1.5 replaces one vector of a shared file,
  * it drops the other vectors too, and their rows come back. */
-static status put_vector(struct delta_snapshot *snapshot, struct new_file *one,
+static status put_vector(struct foreign_snapshot *snapshot, struct new_file *one,
                          struct lake_file *out)
 {
     const struct moved_deletes_vector vector = {&one->file, &one->deleted};
     struct diag *diag = snapshot->draft->diag;
     struct data_file entry;
-    out->location = delta_snapshot_file(snapshot, "-deletes.puffin", &one->arena);
+    out->location = foreign_snapshot_file(snapshot, "-deletes.puffin", &one->arena);
     if (out->location.data == NULL)
         return NO_MEMORY(diag);
     TRY(moved_deletes_write(&vector, 1, out->location, &one->arena, diag, &out->bytes, &entry));
@@ -77,21 +77,21 @@ static status put_vector(struct delta_snapshot *snapshot, struct new_file *one,
 }
 
 struct delete_files {
-    struct delta_store *store;
-    struct lake_file items[DELTA_BATCH];
+    struct foreign_store *store;
+    struct lake_file items[FOREIGN_BATCH];
     size_t count;
 };
 
 static status store_one(void *context, size_t index, struct diag *diag)
 {
     const struct delete_files *files = context;
-    return delta_put(files->store, files->items[index].location, files->items[index].bytes, diag);
+    return foreign_put(files->store, files->items[index].location, files->items[index].bytes, diag);
 }
 
-status delta_snapshot_flush(struct delta_snapshot *snapshot)
+status foreign_snapshot_flush(struct foreign_snapshot *snapshot)
 {
     struct delta_draft *draft = snapshot->draft;
-    struct delta_store *store = draft->store;
+    struct foreign_store *store = draft->store;
     struct delete_files vectors = {.store = store};
     size_t count = snapshot->file_count;
     snapshot->file_count = 0;
@@ -122,7 +122,7 @@ status delta_snapshot_flush(struct delta_snapshot *snapshot)
 }
 
 /* Begins the next file of the batch. */
-static status describe(struct delta_snapshot *snapshot, struct str key, int64_t size_bytes,
+static status describe(struct foreign_snapshot *snapshot, struct str key, int64_t size_bytes,
                        const struct json *values)
 {
     struct delta_draft *draft = snapshot->draft;
@@ -132,19 +132,19 @@ static status describe(struct delta_snapshot *snapshot, struct str key, int64_t 
     positions_init(&one->deleted, &one->arena);
     one->is_known = one->has_old_times = false;
     one->vector = NULL;
-    if (!delta_key_is_inside(key))
+    if (!foreign_key_is_inside(key))
         return FAIL(draft->diag, ILLEGAL_ARGUMENT,
                     "the file %.*s lies outside the table's folder, as those of a shallow clone do",
                     STR_ARG(str_cut(key, 300)));
     *file = (struct data_file){
         .spec_id = draft->spec->id,
-        .path = delta_location_of_key(draft->store->location, key, &one->arena),
+        .path = foreign_location_of_key(draft->store->location, key, &one->arena),
         .size_bytes = i64_max(size_bytes, 0),
         .partition = ARENA_ARRAY(&one->arena, struct avro_datum, draft->spec->field_count + 1),
         .partition_count = draft->spec->field_count};
     if (file->path.data == NULL || file->partition == NULL)
         return NO_MEMORY(draft->diag);
-    TRY(delta_partition_read(&draft->columns, values, &one->arena, draft->diag, file->partition));
+    TRY(foreign_partition_read(&draft->columns, values, &one->arena, draft->diag, file->partition));
     for (size_t i = 0; i < file->partition_count; i++)
         file->partition[i].id = draft->spec->fields[i].field_id;
     return OK;
@@ -167,7 +167,7 @@ static bool is_in_partition(const struct data_file *file, const struct data_file
     return true;
 }
 
-status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_action *add,
+status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
                           const struct data_file *known)
 {
     struct delta_draft *draft = snapshot->draft;
@@ -189,12 +189,12 @@ status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_ac
         one->file = *known;
     if (add->vector != NULL)
         TRY(json_copy(&one->arena, add->vector, draft->diag, &one->vector));
-    return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;
+    return ++snapshot->file_count == FOREIGN_BATCH ? foreign_snapshot_flush(snapshot) : OK;
 }
 
-status foreign_add(struct delta_snapshot *snapshot, struct str key, uint64_t size_bytes,
+status foreign_add(struct foreign_snapshot *snapshot, struct str key, uint64_t size_bytes,
                    const struct json *values)
 {
     TRY(describe(snapshot, key, (int64_t)size_bytes, values));
-    return ++snapshot->file_count == DELTA_BATCH ? delta_snapshot_flush(snapshot) : OK;
+    return ++snapshot->file_count == FOREIGN_BATCH ? foreign_snapshot_flush(snapshot) : OK;
 }

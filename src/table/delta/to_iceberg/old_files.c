@@ -16,8 +16,8 @@
 enum { SMALL_BYTES = 128 << 10, SMALL_COUNT_MAX = 100, KEPT_BYTES = 1 << 16 };
 
 struct carry {
-    struct delta_snapshot *snapshot;
-    struct delta_changes *changes;
+    struct foreign_snapshot *snapshot;
+    struct foreign_changes *changes;
     struct diag *diag;
     struct arena bytes, entry;
     size_t found_count, removed_found;
@@ -50,18 +50,18 @@ static status each_entry(struct carry *carry, const struct manifest_file *line, 
 }
 
 static status change_of(struct carry *carry, const struct data_file *file,
-                        struct delta_change **out)
+                        struct foreign_change **out)
 {
     struct str path = file->content == MANIFEST_FILE_DATA ? file->path : data_path_named(file);
     *out = NULL;
     if (path.data == NULL)
         return OK;
     struct str key =
-        delta_key_of_location(carry->snapshot->draft->store->location, path, &carry->entry);
+        foreign_key_of_location(carry->snapshot->draft->store->location, path, &carry->entry);
     if (key.data == NULL)
         return NO_MEMORY(carry->diag);
     *out = carry->changes->find != NULL ? carry->changes->find(carry->changes, key)
-                                        : id_set_find(&carry->changes->paths, delta_key_id(key));
+                                        : id_set_find(&carry->changes->paths, foreign_key_id(key));
     return OK;
 }
 
@@ -94,7 +94,7 @@ static status remember(struct carry *carry, const struct data_file *file,
 
 static status find_data(struct carry *carry, struct data_entry *entry)
 {
-    struct delta_change *change;
+    struct foreign_change *change;
     TRY(change_of(carry, &entry->file, &change));
     if (change == NULL)
         return OK;
@@ -107,7 +107,7 @@ static status find_data(struct carry *carry, struct data_entry *entry)
 
 static status find_deletes(struct carry *carry, struct data_entry *entry)
 {
-    struct delta_change *change;
+    struct foreign_change *change;
     TRY(change_of(carry, &entry->file, &change));
     carry->has_shared_deletes |= data_path_named(&entry->file).data == NULL;
     if (change == NULL)
@@ -120,12 +120,12 @@ static status find_deletes(struct carry *carry, struct data_entry *entry)
 
 static status write_entry(struct carry *carry, struct data_entry *entry)
 {
-    struct delta_change *change;
+    struct foreign_change *change;
     bool is_data = entry->file.content == MANIFEST_FILE_DATA;
     TRY(change_of(carry, &entry->file, &change));
     entry->status_of = MANIFEST_EXISTING;
     if (change == NULL || (is_data && change->known != NULL))
-        return delta_snapshot_put(carry->snapshot, entry);
+        return foreign_snapshot_put(carry->snapshot, entry);
     /* O2. An entry "deleted" would make Iceberg's library delete the file when it expires. */
     if (is_data && change->is_added) {
         snapshot_writer_count(&carry->snapshot->writer, &entry->file, false);
@@ -133,13 +133,13 @@ static status write_entry(struct carry *carry, struct data_entry *entry)
     }
     entry->status_of = MANIFEST_DELETED;
     entry->snapshot_id = carry->snapshot->writer.base.snapshot_id;
-    return delta_snapshot_put(carry->snapshot, entry);
+    return foreign_snapshot_put(carry->snapshot, entry);
 }
 
 static status check_changes(struct carry *carry)
 {
     for (size_t i = 0; i < carry->changes->paths.count; i++) {
-        struct delta_change *change = id_set_at(&carry->changes->paths, i);
+        struct foreign_change *change = id_set_at(&carry->changes->paths, i);
         bool is_exact = !carry->has_shared_deletes && change->delete_files <= 1;
         if (change->is_removed && !change->is_found && !change->may_be_missing)
             return FAIL(carry->diag, UNPROCESSABLE,
@@ -164,12 +164,12 @@ static bool is_live(const struct manifest_file *line, enum manifest_content cont
 static status find_all(struct carry *carry, const struct manifest_file *lines, size_t count,
                        bool *is_touched)
 {
-    const struct delta_changes *changes = carry->changes;
+    const struct foreign_changes *changes = carry->changes;
     for (size_t i = 0; i < count; i++)
         is_touched[i] = is_live(&lines[i], MANIFEST_DATA);
     if (changes->find == NULL)
-        TRY(delta_locate(carry->snapshot->draft->store, &changes->paths, lines, count, carry->diag,
-                         is_touched));
+        TRY(foreign_locate(carry->snapshot->draft->store, &changes->paths, lines, count,
+                           carry->diag, is_touched));
     for (size_t i = 0; i < count; i++) {
         carry->is_touched = false;
         if (is_touched[i] &&
@@ -191,11 +191,11 @@ static status find_all(struct carry *carry, const struct manifest_file *lines, s
 static status find_stale_deletes(struct carry *carry, const struct manifest_file *lines,
                                  size_t count)
 {
-    struct delta_changes *changes = carry->changes;
+    struct foreign_changes *changes = carry->changes;
     struct id_set revived = {.allocator = changes->paths.allocator};
     status result = OK;
     for (size_t i = 0; i < changes->paths.count; i++) {
-        const struct delta_change *change = id_set_at(&changes->paths, i);
+        const struct foreign_change *change = id_set_at(&changes->paths, i);
         bool may_gain_rows =
             carry->has_shared_deletes &&
             (!changes->only_grows_vectors || change->rows_after <= change->rows_before);
@@ -203,8 +203,8 @@ static status find_stale_deletes(struct carry *carry, const struct manifest_file
             TRY_OUT(result, id_set_add(&revived, id_set_id_at(&changes->paths, i), carry->diag,
                                        NULL, NULL));
     }
-    result = delta_locate_deletes(carry->snapshot->draft->store, &revived, lines, count,
-                                  &carry->snapshot->arena, carry->diag, &changes->needs_rebuild);
+    result = foreign_locate_deletes(carry->snapshot->draft->store, &revived, lines, count,
+                                    &carry->snapshot->arena, carry->diag, &changes->needs_rebuild);
 out:
     id_set_deinit(&revived);
     return result;
@@ -219,7 +219,7 @@ static bool is_small(const struct carry *carry, const struct manifest_file *line
 
 static status carry_all(struct carry *carry)
 {
-    struct delta_snapshot *snapshot = carry->snapshot;
+    struct foreign_snapshot *snapshot = carry->snapshot;
     struct manifest_file *lines = NULL;
     size_t count = 0, small = 0;
     TRY(snapshot_read_lines(&snapshot->draft->store->reader, snapshot->writer.base.parent,
@@ -246,11 +246,11 @@ static status carry_all(struct carry *carry)
     return OK;
 }
 
-status delta_carry_old_files(struct delta_snapshot *snapshot, struct delta_changes *changes)
+status foreign_carry_old_files(struct foreign_snapshot *snapshot, struct foreign_changes *changes)
 {
     struct carry carry = {snapshot, changes, snapshot->draft->diag};
-    arena_init(&carry.bytes, snapshot->arena.allocator, DELTA_ARENA_BYTES_MAX);
-    arena_init(&carry.entry, snapshot->arena.allocator, DELTA_ARENA_BYTES_MAX);
+    arena_init(&carry.bytes, snapshot->arena.allocator, FOREIGN_ARENA_BYTES_MAX);
+    arena_init(&carry.entry, snapshot->arena.allocator, FOREIGN_ARENA_BYTES_MAX);
     status result = carry_all(&carry);
     arena_deinit(&carry.entry);
     arena_deinit(&carry.bytes);

@@ -8,7 +8,7 @@
 #include "table/delta/to_iceberg/snapshot.h"
 
 /* What a commit does to one path. A new vector is a remove and an add. */
-struct delta_change {
+struct foreign_change {
     bool is_added, is_removed;
     bool may_be_missing;
     int64_t rows_before, rows_after;    /* that Delta's vectors delete */
@@ -16,15 +16,15 @@ struct delta_change {
     bool is_found;                      /* in the table */
     int64_t delete_files, deleted_rows; /* that Iceberg had for it */
 };
-struct delta_changes {
-    struct id_set paths; /* by delta_key_id */
+struct foreign_changes {
+    struct id_set paths; /* by foreign_key_id */
     size_t removed_count;
     bool only_grows_vectors; /* by its operation; else even a larger vector may lack earlier rows */
     bool needs_rebuild; /* a result: nothing was carried, and the snapshot needs all files anew */
     /* Finds a change by something else than the file's whole key. May be NULL. With it, the
      * search ends when all removed files are found. */
-    struct delta_change *(*find)(struct delta_changes *self, struct str key);
+    struct foreign_change *(*find)(struct foreign_changes *self, struct str key);
 };
 
 /* UNPROCESSABLE: the table lacks a removed file, or has other deletes for it. */
-status delta_carry_old_files(struct delta_snapshot *snapshot, struct delta_changes *changes);
+status foreign_carry_old_files(struct foreign_snapshot *snapshot, struct foreign_changes *changes);

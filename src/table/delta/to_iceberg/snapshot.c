@@ -8,9 +8,9 @@
 
 enum { MANIFEST_TARGET_BYTES = 8 << 20 };
 
-status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *draft)
+status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft *draft)
 {
-    struct delta_store *store = draft->store;
+    struct foreign_store *store = draft->store;
     const struct json *parent = table_current_json(&draft->table);
     int64_t at_ms = draft->state.timestamp_ms > 0 ? draft->state.timestamp_ms : INT64_MAX;
     /* DuckDB finds the current snapshot by its time. */
@@ -20,27 +20,27 @@ status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *
                                        .snapshot_id = (int64_t)(prng_u64(&store->prng) >> 1 | 1),
                                        .now_ms = at_ms,
                                        .uuid = uuid_v4(&store->prng)};
-    *snapshot = (struct delta_snapshot){.draft = draft};
-    arena_init(&snapshot->arena, store->allocator, DELTA_ARENA_BYTES_MAX);
-    for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
-        arena_init(&snapshot->open[i].arena, store->allocator, DELTA_ARENA_BYTES_MAX);
-    TRY(ALLOCATE(&snapshot->arena, snapshot->files, DELTA_BATCH, draft->diag));
-    for (size_t i = 0; i < DELTA_BATCH; i++)
-        arena_init(&snapshot->files[i].arena, store->allocator, DELTA_ARENA_BYTES_MAX);
+    *snapshot = (struct foreign_snapshot){.draft = draft};
+    arena_init(&snapshot->arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
+        arena_init(&snapshot->open[i].arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    TRY(ALLOCATE(&snapshot->arena, snapshot->files, FOREIGN_BATCH, draft->diag));
+    for (size_t i = 0; i < FOREIGN_BATCH; i++)
+        arena_init(&snapshot->files[i].arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     return snapshot_writer_init(&snapshot->writer, &base, &snapshot->arena, draft->diag);
 }
 
-void delta_snapshot_deinit(struct delta_snapshot *snapshot)
+void foreign_snapshot_deinit(struct foreign_snapshot *snapshot)
 {
-    for (size_t i = 0; snapshot->files != NULL && i < DELTA_BATCH; i++)
+    for (size_t i = 0; snapshot->files != NULL && i < FOREIGN_BATCH; i++)
         arena_deinit(&snapshot->files[i].arena);
-    for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
+    for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
         arena_deinit(&snapshot->open[i].arena);
     arena_deinit(&snapshot->arena);
 }
 
-struct str delta_snapshot_file(struct delta_snapshot *snapshot, const char *ending,
-                               struct arena *arena)
+struct str foreign_snapshot_file(struct foreign_snapshot *snapshot, const char *ending,
+                                 struct arena *arena)
 {
     char uuid[UUID_TEXT_SIZE];
     uuid_format(uuid_v4(&snapshot->draft->store->prng), uuid);
@@ -48,7 +48,7 @@ struct str delta_snapshot_file(struct delta_snapshot *snapshot, const char *endi
                         uuid, ending);
 }
 
-static status close_manifest(struct delta_snapshot *snapshot, struct open_manifest *open)
+static status close_manifest(struct foreign_snapshot *snapshot, struct open_manifest *open)
 {
     struct diag *diag = snapshot->draft->diag;
     struct manifest_file line;
@@ -56,8 +56,8 @@ static status close_manifest(struct delta_snapshot *snapshot, struct open_manife
     if (open->writer == NULL)
         return OK;
     TRY(manifest_writer_finish(open->writer, diag, &bytes, &line));
-    line.path = delta_snapshot_file(snapshot, "-m0.avro", &open->arena);
-    TRY(delta_put(snapshot->draft->store, line.path, bytes, diag));
+    line.path = foreign_snapshot_file(snapshot, "-m0.avro", &open->arena);
+    TRY(foreign_put(snapshot->draft->store, line.path, bytes, diag));
     /* The line's own type ends with its arena. */
     if (snapshot->summaries.type == NULL)
         TRY(manifest_summaries_make(&snapshot->arena, NULL, 0, diag, &snapshot->summaries));
@@ -68,7 +68,7 @@ static status close_manifest(struct delta_snapshot *snapshot, struct open_manife
     return OK;
 }
 
-static status open_manifest(struct delta_snapshot *snapshot, struct open_manifest *open)
+static status open_manifest(struct foreign_snapshot *snapshot, struct open_manifest *open)
 {
     struct snapshot_writer *writer = &snapshot->writer;
     struct uuid sync = uuid_v4(&snapshot->draft->store->prng);
@@ -83,13 +83,13 @@ static status open_manifest(struct delta_snapshot *snapshot, struct open_manifes
     return manifest_writer_open(&open->arena, &head, snapshot->draft->diag, &open->writer);
 }
 
-status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_entry *entry)
+status foreign_snapshot_put(struct foreign_snapshot *snapshot, const struct data_entry *entry)
 {
     const struct data_file *file = &entry->file;
     enum manifest_content content =
         file->content == MANIFEST_FILE_DATA ? MANIFEST_DATA : MANIFEST_DELETES;
     struct open_manifest *open =
-        &snapshot->open[((uint32_t)file->spec_id * 2 + content) % DELTA_OPEN_MANIFESTS];
+        &snapshot->open[((uint32_t)file->spec_id * 2 + content) % FOREIGN_OPEN_MANIFESTS];
     if (open->writer != NULL && (open->spec_id != file->spec_id ||
                                  manifest_writer_size(open->writer) >= MANIFEST_TARGET_BYTES))
         TRY(close_manifest(snapshot, open));
@@ -109,7 +109,7 @@ static int64_t total_of(const struct json *parent, const char *name)
     return i64_max(total, 0);
 }
 
-void delta_snapshot_remove_all(struct delta_snapshot *snapshot)
+void foreign_snapshot_remove_all(struct foreign_snapshot *snapshot)
 {
     const struct json *parent = snapshot->writer.base.parent;
     snapshot->writer.removed =
@@ -120,7 +120,7 @@ void delta_snapshot_remove_all(struct delta_snapshot *snapshot)
                                  .size_bytes = total_of(parent, "total-files-size")};
 }
 
-static status make_current(struct delta_snapshot *snapshot, struct str text)
+static status make_current(struct foreign_snapshot *snapshot, struct str text)
 {
     static const char *const replaced[] = {"snapshot-id", "type", NULL};
     struct delta_draft *draft = snapshot->draft;
@@ -149,7 +149,7 @@ static status make_current(struct delta_snapshot *snapshot, struct str text)
     return buf_finish(&draft->updates, "the snapshots of a Delta table", draft->diag);
 }
 
-status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operation)
+status foreign_snapshot_finish(struct foreign_snapshot *snapshot, const char *operation)
 {
     struct delta_draft *draft = snapshot->draft;
     const struct snapshot_property version = {
@@ -159,12 +159,12 @@ status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operat
     ASSERT(snapshot->file_count == 0);
     if (version.value.data == NULL)
         return NO_MEMORY(draft->diag);
-    for (size_t i = 0; i < DELTA_OPEN_MANIFESTS; i++)
+    for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
         TRY(close_manifest(snapshot, &snapshot->open[i]));
     TRY(snapshot_writer_finish(&snapshot->writer, operation,
                                draft->foreign.key.size > 0 ? &draft->foreign : &version, 1,
                                draft->diag, &made));
     ASSERT(made.file_count == 1); /* the list */
-    TRY(delta_put(draft->store, made.files[0].location, made.files[0].bytes, draft->diag));
+    TRY(foreign_put(draft->store, made.files[0].location, made.files[0].bytes, draft->diag));
     return make_current(snapshot, made.json);
 }

@@ -8,9 +8,9 @@
 #include "table/delta/to_iceberg/draft.h"
 #include "table/iceberg/positions.h"
 
-enum { DELTA_OPEN_MANIFESTS = 4 };
+enum { FOREIGN_OPEN_MANIFESTS = 4 };
 
-struct delta_snapshot {
+struct foreign_snapshot {
     struct delta_draft *draft;
     struct arena arena;
     struct snapshot_writer writer;
@@ -20,7 +20,7 @@ struct delta_snapshot {
         struct arena arena;
         int32_t spec_id;
         enum manifest_content content;
-    } open[DELTA_OPEN_MANIFESTS];
+    } open[FOREIGN_OPEN_MANIFESTS];
     /* Files that wait for their footers and vectors to be read (new_files.c). */
     struct new_file {
         struct arena arena;
@@ -35,21 +35,21 @@ struct delta_snapshot {
 };
 
 /* Deinit it also after a failure. */
-status delta_snapshot_init(struct delta_snapshot *snapshot, struct delta_draft *draft);
-void delta_snapshot_deinit(struct delta_snapshot *snapshot);
+status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft *draft);
+void foreign_snapshot_deinit(struct foreign_snapshot *snapshot);
 /* The location of a new file in the folder for metadata. */
-struct str delta_snapshot_file(struct delta_snapshot *snapshot, const char *ending,
-                               struct arena *arena);
+struct str foreign_snapshot_file(struct foreign_snapshot *snapshot, const char *ending,
+                                 struct arena *arena);
 /* Writes an entry, and counts it if it is added or deleted. */
-status delta_snapshot_put(struct delta_snapshot *snapshot, const struct data_entry *entry);
+status foreign_snapshot_put(struct foreign_snapshot *snapshot, const struct data_entry *entry);
 /* Counts all files of the parent as removed, for a snapshot that keeps none of its manifests. */
-void delta_snapshot_remove_all(struct delta_snapshot *snapshot);
+void foreign_snapshot_remove_all(struct foreign_snapshot *snapshot);
 /* Stores the manifests and their list, and makes the snapshot the draft's current one. */
-status delta_snapshot_finish(struct delta_snapshot *snapshot, const char *operation);
+status foreign_snapshot_finish(struct foreign_snapshot *snapshot, const char *operation);
 
 /* new_files.c: adds the file of an add action, with its vector. `known`: the table has the file
  * already, as this; it must live until the snapshot is finished. */
-status delta_snapshot_add(struct delta_snapshot *snapshot, const struct delta_action *add,
+status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
                           const struct data_file *known);
 /* Call it after the last file. */
-status delta_snapshot_flush(struct delta_snapshot *snapshot);
+status foreign_snapshot_flush(struct foreign_snapshot *snapshot);

@@ -23,7 +23,7 @@ status delta_spellings_note(struct delta_spellings *self, const struct delta_act
 {
     struct str path = json_text(action->body, "path");
     struct spelling *spelling;
-    TRY(id_set_add(&self->paths, delta_key_id(action->key), diag, (void *)&spelling, NULL));
+    TRY(id_set_add(&self->paths, foreign_key_id(action->key), diag, (void *)&spelling, NULL));
     *spelling = (struct spelling){hash128(path, 0).low, delta_vector_id(action->vector)};
     return OK;
 }
@@ -31,13 +31,13 @@ status delta_spellings_note(struct delta_spellings *self, const struct delta_act
 static bool wants(void *context, struct str key)
 {
     const struct delta_spellings *self = context;
-    return id_set_find(&self->paths, delta_key_id(key)) != NULL;
+    return id_set_find(&self->paths, foreign_key_id(key)) != NULL;
 }
 
 static status compare(void *context, const struct delta_action *add, struct diag *diag)
 {
     struct delta_spellings *self = context;
-    const struct spelling *spelling = id_set_find(&self->paths, delta_key_id(add->key));
+    const struct spelling *spelling = id_set_find(&self->paths, foreign_key_id(add->key));
     struct str path = json_text(add->body, "path");
     if (spelling->path != hash128(path, 0).low)
         return FAIL(
@@ -53,7 +53,7 @@ static status compare(void *context, const struct delta_action *add, struct diag
     return ++self->found == self->paths.count ? (status){STATUS_CANCELLED} : OK;
 }
 
-status delta_spellings_check(struct delta_spellings *self, struct delta_store *store,
+status delta_spellings_check(struct delta_spellings *self, struct foreign_store *store,
                              const struct delta_segment *commit, struct arena *arena,
                              struct diag *diag)
 {

@@ -10,7 +10,7 @@
 #include "table/delta/log.h"
 
 struct delta_spellings {
-    struct id_set paths; /* by delta_key_id: how the commit names the file */
+    struct id_set paths; /* by foreign_key_id: how the commit names the file */
     size_t found;
 };
 void delta_spellings_init(struct delta_spellings *self, struct allocator *allocator);
@@ -19,7 +19,7 @@ void delta_spellings_deinit(struct delta_spellings *self);
 status delta_spellings_note(struct delta_spellings *self, const struct delta_action *action,
                             struct diag *diag);
 /* Looks the kept paths up in the version before `commit`. ILLEGAL_ARGUMENT. */
-status delta_spellings_check(struct delta_spellings *self, struct delta_store *store,
+status delta_spellings_check(struct delta_spellings *self, struct foreign_store *store,
                              const struct delta_segment *commit, struct arena *arena,
                              struct diag *diag);
 

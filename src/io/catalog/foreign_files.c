@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * delta_files.c - gives the Delta code access to a table's files in an object store.
+ * foreign_files.c - gives the Delta code access to a table's files in an object store.
  */
-#include "io/catalog/delta_files.h"
+#include "io/catalog/foreign_files.h"
 
 #include "io/net/parallel.h"
 #include "io/object_store/profile.h"
@@ -12,14 +12,14 @@ enum { PAGE_BYTES = 64 << 20, REQUESTS = 16, LOCAL_THREADS = 4 };
 
 /* One call's memory for the store's names. */
 struct names {
-    struct delta_files *files;
+    struct foreign_files *files;
     struct object_store *store;
     struct arena arena;
 };
 
-static struct names names_of(struct delta_store *base)
+static struct names names_of(struct foreign_store *base)
 {
-    struct delta_files *files = CONTAINER_OF(base, struct delta_files, base);
+    struct foreign_files *files = CONTAINER_OF(base, struct foreign_files, base);
     struct names names = {files, files->store};
 
     arena_init(&names.arena, allocator_heap(), PAGE_BYTES);
@@ -34,14 +34,14 @@ static status done(struct names *names, status result)
 
 static status find(struct names *names, struct str location, struct diag *diag, struct str *out)
 {
-    struct delta_files *files = names->files;
+    struct foreign_files *files = names->files;
 
     if (location.data == NULL)
         return NO_MEMORY(diag);
     return files->find(files, location, &names->arena, diag, out);
 }
 
-static status note(struct delta_files *files, struct str location, struct diag *diag)
+static status note(struct foreign_files *files, struct str location, struct diag *diag)
 {
     pthread_mutex_lock(&files->lock);
     location = arena_copy(&files->arena, location);
@@ -58,7 +58,7 @@ static status note(struct delta_files *files, struct str location, struct diag *
 static status read_whole(struct lake_reader *reader, struct str location, size_t size_max,
                          struct arena *arena, struct diag *diag, struct str *out)
 {
-    struct names names = names_of(CONTAINER_OF(reader, struct delta_store, reader));
+    struct names names = names_of(CONTAINER_OF(reader, struct foreign_store, reader));
     status result = find(&names, location, diag, &location);
 
     if (is_ok(result))
@@ -66,7 +66,7 @@ static status read_whole(struct lake_reader *reader, struct str location, size_t
     return done(&names, result);
 }
 
-static status read_range(struct delta_store *self, struct str location, uint64_t offset,
+static status read_range(struct foreign_store *self, struct str location, uint64_t offset,
                          size_t size, struct arena *arena, struct diag *diag, struct str *out)
 {
     struct names names = names_of(self);
@@ -82,7 +82,7 @@ static status read_range(struct delta_store *self, struct str location, uint64_t
     return done(&names, result);
 }
 
-static status size_of(struct delta_store *self, struct str location, struct diag *diag,
+static status size_of(struct foreign_store *self, struct str location, struct diag *diag,
                       uint64_t *out)
 {
     struct names names = names_of(self);
@@ -93,8 +93,8 @@ static status size_of(struct delta_store *self, struct str location, struct diag
     return done(&names, result);
 }
 
-static status list_after(struct delta_store *self, struct str folder, struct str after,
-                         delta_take_entry *take, void *context, struct diag *diag)
+static status list_after(struct foreign_store *self, struct str folder, struct str after,
+                         foreign_take_entry *take, void *context, struct diag *diag)
 {
     struct names names = names_of(self);
     struct object_page page = {.next = STR("")};
@@ -113,8 +113,8 @@ static status list_after(struct delta_store *self, struct str folder, struct str
         result = names.store->ops->list(names.store, folder, page.next, &pages[n % 2], diag, &page);
         for (size_t i = 0; is_ok(result) && i < page.count; i++) {
             const struct object_entry *one = &page.entries[i];
-            const struct delta_entry entry = {str_from_pos(one->location, folder.size + 1),
-                                              one->bytes, (int64_t)one->modified_ms};
+            const struct foreign_entry entry = {str_from_pos(one->location, folder.size + 1),
+                                                one->bytes, (int64_t)one->modified_ms};
             result = take(context, &entry, diag);
         }
     }
@@ -123,7 +123,7 @@ static status list_after(struct delta_store *self, struct str folder, struct str
     return done(&names, result.code == STATUS_CANCELLED && diag->count == 0 ? OK : result);
 }
 
-static status list(struct delta_store *self, struct str folder, delta_take_entry *take,
+static status list(struct foreign_store *self, struct str folder, foreign_take_entry *take,
                    void *context, struct diag *diag)
 {
     return list_after(self, folder, STR(""), take, context, diag);
@@ -131,8 +131,8 @@ static status list(struct delta_store *self, struct str folder, delta_take_entry
 
 /* --- writing --- */
 
-static status put_pieces(struct names *names, struct str location, const struct delta_piece *pieces,
-                         size_t count, struct diag *diag)
+static status put_pieces(struct names *names, struct str location,
+                         const struct foreign_piece *pieces, size_t count, struct diag *diag)
 {
     struct object_part *parts = ARENA_ARRAY(&names->arena, struct object_part, count + 1);
 
@@ -153,8 +153,8 @@ static status put_pieces(struct names *names, struct str location, const struct 
     return names->store->ops->compose(names->store, location, parts, count, diag);
 }
 
-static status put_new(struct delta_store *self, struct str location,
-                      const struct delta_piece *pieces, size_t count, struct diag *diag)
+static status put_new(struct foreign_store *self, struct str location,
+                      const struct foreign_piece *pieces, size_t count, struct diag *diag)
 {
     struct names names = names_of(self);
     status result = find(&names, location, diag, &location);
@@ -164,7 +164,7 @@ static status put_new(struct delta_store *self, struct str location,
     return done(&names, is_ok(result) ? note(names.files, location, diag) : result);
 }
 
-static status replace(struct delta_store *self, struct str location, struct str bytes,
+static status replace(struct foreign_store *self, struct str location, struct str bytes,
                       struct diag *diag)
 {
     struct names names = names_of(self);
@@ -176,23 +176,23 @@ static status replace(struct delta_store *self, struct str location, struct str 
     return done(&names, result);
 }
 
-static status keep(struct delta_store *self, struct diag *diag)
+static status keep(struct foreign_store *self, struct diag *diag)
 {
-    struct delta_files *files = CONTAINER_OF(self, struct delta_files, base);
+    struct foreign_files *files = CONTAINER_OF(self, struct foreign_files, base);
     size_t count = files->count;
 
     files->count = files->borrowed = 0;
     return count == 0 ? OK : files->store->ops->sync(files->store, files->names, count, diag);
 }
 
-static void forget(struct delta_files *files, struct str location)
+static void forget(struct foreign_files *files, struct str location)
 {
     for (size_t i = files->borrowed; i < files->count; i++)
         if (str_eq(files->names[i], location))
             files->names[i] = files->names[--files->count];
 }
 
-static status remove_files(struct delta_store *self, const struct str *locations, size_t count,
+static status remove_files(struct foreign_store *self, const struct str *locations, size_t count,
                            struct diag *diag)
 {
     struct names names = names_of(self);
@@ -208,10 +208,10 @@ static status remove_files(struct delta_store *self, const struct str *locations
     return done(&names, result);
 }
 
-static status each(struct delta_store *self, size_t count, delta_each *one, void *context,
+static status each(struct foreign_store *self, size_t count, foreign_each *one, void *context,
                    struct diag *diag)
 {
-    const struct delta_files *files = CONTAINER_OF(self, struct delta_files, base);
+    const struct foreign_files *files = CONTAINER_OF(self, struct foreign_files, base);
     /* A thread costs more than reading a few local footers. */
     size_t threads =
         files->store->kind != STORAGE_FILE ? REQUESTS : u64_min(count / 16, LOCAL_THREADS);
@@ -221,29 +221,29 @@ static status each(struct delta_store *self, size_t count, delta_each *one, void
 
 /* --- all --- */
 
-void delta_files_open(struct delta_files *self, struct env *env, struct str location)
+void foreign_files_open(struct foreign_files *self, struct env *env, struct str location)
 {
     while (str_ends(location, STR("/")))
         location.size--;
-    self->base = (struct delta_store){.reader.read = read_whole,
-                                      .read_range = read_range,
-                                      .size = size_of,
-                                      .list = list,
-                                      .list_after = list_after,
-                                      .put_new = put_new,
-                                      .replace = replace,
-                                      .keep = keep,
-                                      .remove = remove_files,
-                                      .each = each,
-                                      .allocator = allocator_heap(),
-                                      .now_ms = (int64_t)(env->ops->wall_ns(env) / 1000000),
-                                      .location = location};
+    self->base = (struct foreign_store){.reader.read = read_whole,
+                                        .read_range = read_range,
+                                        .size = size_of,
+                                        .list = list,
+                                        .list_after = list_after,
+                                        .put_new = put_new,
+                                        .replace = replace,
+                                        .keep = keep,
+                                        .remove = remove_files,
+                                        .each = each,
+                                        .allocator = allocator_heap(),
+                                        .now_ms = (int64_t)(env->ops->wall_ns(env) / 1000000),
+                                        .location = location};
     env->ops->random(env, &self->base.prng, sizeof(self->base.prng));
     pthread_mutex_init(&self->lock, NULL);
-    arena_init(&self->arena, allocator_heap(), DELTA_ARENA_BYTES_MAX);
+    arena_init(&self->arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
 }
 
-status delta_files_rely_on(struct delta_files *self, struct str location, struct diag *diag)
+status foreign_files_rely_on(struct foreign_files *self, struct str location, struct diag *diag)
 {
     struct names names = names_of(&self->base);
     status result = find(&names, location, diag, &location);
@@ -255,7 +255,7 @@ status delta_files_rely_on(struct delta_files *self, struct str location, struct
     return done(&names, result);
 }
 
-status delta_files_close(struct delta_files *self, status result, struct diag *diag)
+status foreign_files_close(struct foreign_files *self, status result, struct diag *diag)
 {
     if (is_ok(result))
         result = keep(&self->base, diag);

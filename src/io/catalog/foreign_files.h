@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * delta_files.h - the files of one table in an object store, as table/delta needs them.
+ * foreign_files.h - the files of one table in an object store, as table/delta needs them.
  */
 #include "io/env/env.h"
 #include "io/object_store/object.h"
@@ -9,11 +9,11 @@
 
 #include <pthread.h>
 
-struct delta_files {
-    struct delta_store base;
+struct foreign_files {
+    struct foreign_store base;
     struct object_store *store;
     /* The store's name for a location, or why the file must not be used. Any thread. */
-    status (*find)(struct delta_files *self, struct str location, struct arena *arena,
+    status (*find)(struct foreign_files *self, struct str location, struct arena *arena,
                    struct diag *diag, struct str *out);
 
     pthread_mutex_t lock; /* of what follows */
@@ -23,8 +23,8 @@ struct delta_files {
 };
 
 /* `self` has its store and `find`. */
-void delta_files_open(struct delta_files *self, struct env *env, struct str location);
+void foreign_files_open(struct foreign_files *self, struct env *env, struct str location);
 /* A client's file that must be durable with the new ones. Call it before any is written. */
-status delta_files_rely_on(struct delta_files *self, struct str location, struct diag *diag);
+status foreign_files_rely_on(struct foreign_files *self, struct str location, struct diag *diag);
 /* Makes the new files durable if `result` is a success, and else removes them. */
-status delta_files_close(struct delta_files *self, status result, struct diag *diag);
+status foreign_files_close(struct foreign_files *self, status result, struct diag *diag);
