@@ -58,3 +58,9 @@ struct str str_cut(struct str s, size_t max);
 /* Not for shared tables whose keys clients choose: it is easy to find many strings with the same
  * hash. */
 uint64_t str_hash(struct str s);
+
+/* Unlike isalnum, it does not depend on the locale. */
+static inline bool char_is_alphanumeric(char c)
+{
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c >= '0' && c <= '9');
+}

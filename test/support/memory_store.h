@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * memory_store.h - the files of one table in memory, for table/delta. One thread.
+ * memory_store.h - the files of one table in memory, for table/foreign. One thread.
  */
-#include "table/delta/store.h"
+#include "table/foreign/store.h"
 #include "table/iceberg/table.h"
 
 #define MEMORY_TABLE "file:///lake/t"

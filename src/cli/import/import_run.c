@@ -17,7 +17,8 @@
 #include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "state/catalog/ident.h"
-#include "table/delta/to_iceberg/foreign.h"
+#include "table/delta/properties.h"
+#include "table/foreign/properties.h"
 #include "table/hudi/follow.h"
 
 #include <errno.h>

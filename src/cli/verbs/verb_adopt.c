@@ -9,7 +9,7 @@
 #include "cli/task.h"
 #include "cli/verb.h"
 #include "state/catalog/delta/delta.h"
-#include "table/delta/to_iceberg/foreign.h"
+#include "table/foreign/properties.h"
 #include "table/hive/adopt.h"
 #include "table/hudi/follow.h"
 

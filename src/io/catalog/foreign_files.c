@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * foreign_files.c - gives the Delta code access to a table's files in an object store.
+ * foreign_files.c - gives table/foreign access to a table's files in an object store.
  */
 #include "io/catalog/foreign_files.h"
 
 #include "io/net/parallel.h"
 #include "io/object_store/profile.h"
-#include "table/delta/paths.h"
+#include "table/foreign/keys.h"
 
 enum { PAGE_BYTES = 64 << 20, REQUESTS = 16, LOCAL_THREADS = 4 };
 

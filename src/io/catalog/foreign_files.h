@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * foreign_files.h - the files of one table in an object store, as table/delta needs them.
+ * foreign_files.h - the files of one table in an object store, as table/foreign needs them.
  */
 #include "io/env/env.h"
 #include "io/object_store/object.h"
-#include "table/delta/store.h"
+#include "table/foreign/store.h"
 
 #include <pthread.h>
 

@@ -110,7 +110,7 @@ static status add_action(void *context, const struct delta_action *action, struc
     checkpoint->files += action->kind == DELTA_ADD;
     if (++checkpoint->actions % 4096 != 0 || store->progress == NULL)
         return OK;
-    return store->progress(store, checkpoint->state->version, checkpoint->files, diag);
+    return store->progress(store, checkpoint->files, diag);
 }
 
 /* The writer of rows takes a table, so the checkpoint is described as one. */

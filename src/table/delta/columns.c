@@ -1,260 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * columns.c - reads the schemaString of a metaData action.
- *
- * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Schema Serialization Format",
- * "Column Mapping")
+ * columns.c - reads the schema of a metaData action, with the settings that change its meaning.
  */
 #include "table/delta/columns.h"
-
-enum { DECIMAL_DIGITS_MAX = 38, NAME_SHOWN = 100 };
-
-static const struct {
-    const char *delta, *iceberg;
-    enum schema_type kind;
-} types[] = {{"boolean", "boolean", SCHEMA_BOOLEAN},
-             {"integer", "int", SCHEMA_INT},
-             {"short", "int", SCHEMA_INT},
-             {"byte", "int", SCHEMA_INT},
-             {"long", "long", SCHEMA_LONG},
-             {"float", "float", SCHEMA_FLOAT},
-             {"double", "double", SCHEMA_DOUBLE},
-             {"date", "date", SCHEMA_DATE},
-             {"timestamp", "timestamptz", SCHEMA_TIMESTAMPTZ},
-             {"timestamp_ntz", "timestamp", SCHEMA_TIMESTAMP},
-             {"string", "string", SCHEMA_STRING},
-             {"binary", "binary", SCHEMA_BINARY},
-             {"variant", "variant", SCHEMA_VARIANT},
-             {"void", "unknown", SCHEMA_UNKNOWN}};
-
-void foreign_write_iceberg_type(struct lake_type type, struct buf *out)
-{
-    size_t i = 0;
-    if (type.kind == SCHEMA_DECIMAL) {
-        buf_printf(out, "\"decimal(%u, %u)\"", type.precision, type.scale);
-        return;
-    }
-    while (i < COUNTOF(types) - 1 && types[i].kind != type.kind)
-        i++;
-    buf_printf(out, "\"%s\"", types[i].iceberg);
-}
-
-struct parser {
-    struct foreign_columns *columns;
-    struct arena *arena;
-    struct diag *diag;
-    size_t count;
-    const struct json *nested_ids; /* of the nearest field above */
-};
-
-static status refuse(const struct parser *parser, const struct foreign_column *column,
-                     const char *why)
-{
-    return FAIL(parser->diag, ILLEGAL_ARGUMENT, "the Delta column %.*s %s",
-                STR_ARG(str_cut(column->name, NAME_SHOWN)), why);
-}
-
-static bool parse_decimal(struct str text, struct lake_type *out)
-{
-    uint64_t precision = 0, scale = 0;
-    struct str first;
-    if (!str_starts(text, STR("decimal(")) || !str_ends(text, STR(")")))
-        return false;
-    text = str_slice(text, STR("decimal(").size, text.size - 1);
-    if (!str_split(&text, ',', &first) || !str_to_u64(str_trim(first), &precision) ||
-        !str_to_u64(str_trim(text), &scale) || precision < 1 || precision > DECIMAL_DIGITS_MAX ||
-        scale > precision)
-        return false;
-    *out = (struct lake_type){SCHEMA_DECIMAL, (uint32_t)scale, (uint32_t)precision};
-    return true;
-}
-
-static status parse_leaf(struct parser *parser, struct str text, struct foreign_column *column)
-{
-    column->spark_type = text;
-    for (size_t i = 0; i < COUNTOF(types); i++) {
-        if (!str_is(text, types[i].delta))
-            continue;
-        column->type.kind = types[i].kind;
-        parser->columns->has_variant |=
-            types[i].kind == SCHEMA_VARIANT || types[i].kind == SCHEMA_UNKNOWN;
-        return OK;
-    }
-    if (parse_decimal(text, &column->type))
-        return OK;
-    return FAIL(parser->diag, ILLEGAL_ARGUMENT,
-                "the Delta column %.*s has the type %.*s, which Iceberg lacks",
-                STR_ARG(str_cut(column->name, NAME_SHOWN)), STR_ARG(str_cut(text, NAME_SHOWN)));
-}
-
-static status note_rule(struct parser *parser, const struct foreign_column *column)
-{
-    static const char *const rules[][2] = {
-        {"delta.invariants", "has an invariant"},
-        {"delta.generationExpression", "is generated"},
-        {"delta.identity.start", "is an identity column"},
-        {"__CHAR_VARCHAR_TYPE_STRING", "has a limit on its length"}};
-    for (size_t i = 0; i < COUNTOF(rules) && parser->columns->rule.size == 0; i++) {
-        if (json_is_null(json_get(column->metadata, rules[i][0])))
-            continue;
-        TRY(TEXT_PRINTF(parser->arena, parser->columns->rule, parser->diag, "the column %.*s %s",
-                        STR_ARG(str_cut(column->name, NAME_SHOWN)), rules[i][1]));
-    }
-    return OK;
-}
-
-static status parse_type(struct parser *parser, const struct json *type, struct str path,
-                         unsigned depth, struct foreign_column *column);
-
-static status parse_field(struct parser *parser, const struct json *field, unsigned depth,
-                          struct foreign_column *column)
-{
-    const struct json *above = parser->nested_ids;
-    *column = (struct foreign_column){.name = json_text(field, "name"),
-                                      .is_nullable = true,
-                                      .metadata = json_get(field, "metadata")};
-    column->physical = column->name;
-    (void)json_as_bool(json_get(field, "nullable"), &column->is_nullable);
-    if (column->name.size == 0)
-        return FAIL(parser->diag, ILLEGAL_ARGUMENT, "a Delta column has no name");
-    if (parser->columns->is_mapped) {
-        column->physical = json_text(column->metadata, "delta.columnMapping.physicalName");
-        (void)json_as_i32(json_get(column->metadata, "delta.columnMapping.id"), &column->given_id);
-        if (column->physical.size == 0 || column->given_id <= 0)
-            return refuse(parser, column, "lacks its physical name or a positive id");
-        parser->nested_ids = json_get(column->metadata, "delta.columnMapping.nested.ids");
-    }
-    TRY(note_rule(parser, column));
-    TRY(parse_type(parser, json_get(field, "type"), column->physical, depth, column));
-    parser->nested_ids = above;
-    return OK;
-}
-
-/* An element, key or value. Only tables with icebergCompat give them ids. */
-static status parse_inner(struct parser *parser, const struct json *type, struct str path,
-                          unsigned depth, struct foreign_column *column)
-{
-    column->physical = column->name;
-    TRY(TEXT_PRINTF(parser->arena, path, parser->diag, "%.*s.%.*s", STR_ARG(path),
-                    STR_ARG(column->name)));
-    (void)json_as_i32(json_get_str(parser->nested_ids, path), &column->given_id);
-    if (column->given_id < 0)
-        return refuse(parser, column, "has a negative id");
-    return parse_type(parser, type, path, depth, column);
-}
-
-static status parse_type(struct parser *parser, const struct json *type, struct str path,
-                         unsigned depth, struct foreign_column *column)
-{
-    const struct json *fields = json_get(type, "fields"), *field;
-    struct str kind = json_text(type, "type"), text;
-    if (++parser->count > FOREIGN_COLUMNS_MAX || depth++ > FOREIGN_DEPTH_MAX)
-        return refuse(parser, column, "is beyond 100,000 columns, or nested deeper than 30");
-    if (json_as_str(type, &text))
-        return parse_leaf(parser, text, column);
-    if (str_is(kind, "udt"))
-        return parse_type(parser, json_get(type, "sqlType"), path, depth, column);
-    column->type.kind = str_is(kind, "array") ? SCHEMA_LIST
-                        : str_is(kind, "map") ? SCHEMA_MAP
-                                              : SCHEMA_STRUCT;
-    if (column->type.kind == SCHEMA_STRUCT &&
-        (!json_is(fields, JSON_ARRAY) || json_size(fields) == 0))
-        return refuse(parser, column, "has no known type, or no fields");
-    struct foreign_column *children =
-        ARENA_ARRAY(parser->arena, struct foreign_column, json_size(fields) + 2);
-    if ((column->children = children) == NULL)
-        return NO_MEMORY(parser->diag);
-    if (column->type.kind == SCHEMA_LIST) {
-        column->child_count = 1;
-        children[0] = (struct foreign_column){.name = STR("element"), .is_nullable = true};
-        (void)json_as_bool(json_get(type, "containsNull"), &children[0].is_nullable);
-        return parse_inner(parser, json_get(type, "elementType"), path, depth, &children[0]);
-    }
-    if (column->type.kind == SCHEMA_MAP) {
-        column->child_count = 2;
-        children[0] = (struct foreign_column){.name = STR("key")};
-        children[1] = (struct foreign_column){.name = STR("value"), .is_nullable = true};
-        (void)json_as_bool(json_get(type, "valueContainsNull"), &children[1].is_nullable);
-        TRY(parse_inner(parser, json_get(type, "keyType"), path, depth, &children[0]));
-        return parse_inner(parser, json_get(type, "valueType"), path, depth, &children[1]);
-    }
-    for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &field);)
-        TRY(parse_field(parser, field, depth, &children[column->child_count++]));
-    return OK;
-}
-
-static status parse_partitions(struct parser *parser, const struct json *names)
-{
-    struct foreign_columns *columns = parser->columns;
-    const struct json *item;
-    if (json_size(names) > PARTITION_FIELDS_MAX)
-        return FAIL(parser->diag, ILLEGAL_ARGUMENT, "a Delta table has too many partition columns");
-    TRY(ALLOCATE(parser->arena, columns->partitions, json_size(names) + 1, parser->diag));
-    for (struct json_iter iter = json_iter(names); json_next(&iter, NULL, &item);) {
-        struct foreign_column *column = columns->root.children;
-        struct foreign_column *end = column + columns->root.child_count;
-        struct str name = STR("");
-        (void)json_as_str(item, &name);
-        while (column < end && !str_eq_nocase(column->name, name))
-            column++;
-        if (column == end || column->is_partition ||
-            lake_class_of(column->type.kind) == LAKE_CLASS_NONE)
-            return FAIL(parser->diag, ILLEGAL_ARGUMENT,
-                        "the partition column %.*s is no column of a simple type",
-                        STR_ARG(str_cut(name, NAME_SHOWN)));
-        column->is_partition = true;
-        columns->partitions[columns->partition_count++] = column;
-    }
-    return OK;
-}
 
 status delta_columns_parse(const struct json *metadata, struct arena *arena, struct diag *diag,
                            struct foreign_columns *out)
 {
-    const struct json *configuration = json_get(metadata, "configuration"), *schema, *value;
+    const struct json *configuration = json_get(metadata, "configuration"), *value;
     struct str mode = json_text(configuration, "delta.columnMapping.mode"), key;
     struct str provider = json_text(json_get(metadata, "format"), "provider");
-    struct parser parser = {out, arena, diag};
-    *out = (struct foreign_columns){.root.name = STR("(all)"), .rule = STR("")};
-    out->is_mapped_by_id = str_eq_nocase(mode, STR("id"));
+    *out = (struct foreign_columns){.is_mapped_by_id = str_eq_nocase(mode, STR("id"))};
     out->is_mapped = out->is_mapped_by_id || str_eq_nocase(mode, STR("name"));
     out->allows_missing_ids =
         str_eq_nocase(json_text(configuration, FOREIGN_MISSING_IDS), STR("true"));
     if (provider.size > 0 && !str_eq_nocase(provider, STR("parquet")))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the files of the Delta table are not Parquet");
-    TRY(foreign_blame(
-        json_parse_document(arena, json_text(metadata, "schemaString"), diag, &schema),
-        STR("the schemaString"), diag));
-    TRY(parse_type(&parser, schema, STR(""), 0, &out->root));
-    if (out->root.type.kind != SCHEMA_STRUCT)
-        return FAIL(diag, ILLEGAL_ARGUMENT, "the schema of the Delta table is no struct");
+    TRY(foreign_columns_parse(out, json_text(metadata, "schemaString"),
+                              json_get(metadata, "partitionColumns"), arena, diag));
     for (struct json_iter iter = json_iter(configuration); json_next(&iter, &key, &value);)
         if (str_starts(key, STR("delta.constraints.")))
-            out->rule =
-                arena_printf(arena, "the table has %.*s", STR_ARG(str_cut(key, NAME_SHOWN)));
-    return out->rule.data == NULL
-               ? NO_MEMORY(diag)
-               : parse_partitions(&parser, json_get(metadata, "partitionColumns"));
+            TRY(TEXT_PRINTF(arena, out->rule, diag, "the table has %.*s",
+                            STR_ARG(str_cut(key, 100))));
+    return OK;
 }
 
-const struct foreign_column *foreign_child_named(const struct foreign_column *parent,
-                                                 struct str physical, size_t hint)
+struct foreign_hidden delta_hidden_columns(const struct json *configuration)
 {
-    for (size_t i = 0; i < parent->child_count; i++) {
-        const struct foreign_column *child = &parent->children[(hint + i) % parent->child_count];
-        if (str_eq_nocase(child->physical, physical))
-            return child;
-    }
-    return NULL;
-}
-
-const struct foreign_column *foreign_child_with_id(const struct foreign_column *parent, int32_t id,
-                                                   size_t hint)
-{
-    for (size_t i = 0; i < parent->child_count; i++) {
-        const struct foreign_column *child = &parent->children[(hint + i) % parent->child_count];
-        if (child->id == id)
-            return child;
-    }
-    return NULL;
+    return (struct foreign_hidden){{STR("_change_type"),
+                                    json_text(configuration, DELTA_ROW_ID_COLUMN),
+                                    json_text(configuration, DELTA_ROW_VERSION_COLUMN)}};
 }

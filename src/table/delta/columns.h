@@ -1,70 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * columns.h - the columns of a Delta table, with their Iceberg types and field ids.
- *
- * Delta finds a column in a file by its physical name, Iceberg by its id. A table in both formats
- * is right only while both ways lead to the same values. So a physical name keeps its id for ever.
- * Iceberg's name mapping records these pairs, also those of dropped columns.
+ * columns.h - the columns that a metaData action defines.
  */
 #include "table/delta/state.h"
-
-enum { FOREIGN_DEPTH_MAX = 30, FOREIGN_COLUMNS_MAX = 100000 };
-/* With column mapping, Spark gives ids to a file's fields, but not to what is in lists and maps. */
-#define FOREIGN_MISSING_IDS "tarn.allowMissingFieldIds"
-
-struct foreign_column {
-    struct str name, physical; /* "element", "key" and "value" in lists and maps */
-    struct lake_type type;     /* Iceberg's */
-    struct str spark_type;     /* of a leaf: "short" */
-    bool is_nullable, is_partition;
-    int32_t given_id;            /* that column mapping gives it; 0: none */
-    const struct json *metadata; /* of a struct's field */
-    struct foreign_column *children;
-    size_t child_count;
-    /* Set by foreign_columns_bind. */
-    int32_t id;
-    const struct json *names; /* the name mapping of its children, before this schema */
-};
-struct foreign_columns {
-    struct foreign_column root;
-    bool is_mapped, is_mapped_by_id;
-    bool allows_missing_ids;
-    bool is_hive_style;                       /* of a Hudi or Hive table (to_iceberg/foreign.h) */
-    bool has_variant;                         /* or another type that needs format version 3 */
-    const struct foreign_column **partitions; /* in the order of partitionColumns */
-    size_t partition_count;
-    struct str rule; /* a constraint that tarn cannot check, in words; empty: there is none */
-};
+#include "table/foreign/columns.h"
 
 /* From the body of a metaData action, which must outlive the result. ILLEGAL_ARGUMENT, NOMEM. */
 status delta_columns_parse(const struct json *metadata, struct arena *arena, struct diag *diag,
                            struct foreign_columns *out);
-/* `hint` is where the child is likely to be. NULL: there is none. */
-const struct foreign_column *foreign_child_named(const struct foreign_column *parent,
-                                                 struct str physical, size_t hint);
-const struct foreign_column *foreign_child_with_id(const struct foreign_column *parent, int32_t id,
-                                                   size_t hint);
-/* The name of a leaf's type in Iceberg's schemas, as a JSON string. */
-void foreign_write_iceberg_type(struct lake_type type, struct buf *out);
-
-/* --- column_ids.c --- */
-
-struct foreign_binding {
-    const struct schema *schema; /* Iceberg's current one; NULL: the table is new */
-    const struct json *mapping;  /* its name mapping; may be NULL */
-    int32_t last_column_id;      /* rises with new columns */
-    bool has_other_ids;          /* the failure: column mapping contradicts the known ids */
-};
-/* Gives each column its id. ILLEGAL_ARGUMENT, NOMEM. */
-status foreign_columns_bind(struct foreign_columns *columns, struct foreign_binding *binding,
-                            struct allocator *allocator, struct diag *diag);
-/* Writes the name mapping of bound columns. `configuration` names the hidden columns of files. */
-void delta_write_mapping(const struct foreign_columns *columns, const struct json *configuration,
-                         struct buf *out);
-/* The id that a list of a name mapping gives to a name; 0: none. */
-int32_t foreign_mapped_id(const struct json *names, struct str name);
-/* Writes Iceberg's schema. It keeps the identifier fields of `before`, which may be NULL, if it
- * still has them. */
-void foreign_write_iceberg_schema(const struct foreign_columns *columns, const struct json *before,
-                                  struct buf *out);
+/* The columns of the change feed and of row tracking. */
+struct foreign_hidden delta_hidden_columns(const struct json *configuration);

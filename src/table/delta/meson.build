@@ -1,11 +1,8 @@
 delta_lib = static_library('delta',
-  'actions.c', 'checkpoint.c', 'column_ids.c', 'columns.c', 'footers.c', 'log.c',
-  'paths.c', 'properties.c', 'settings.c', 'state.c', 'store.c', 'tidy.c', 'values.c', 'vector.c',
-  'entries.c', 'locate.c', 'tally.c', 'whole.c',
-  'from_iceberg/changes.c', 'from_iceberg/definition.c', 'from_iceberg/files.c',
-  'from_iceberg/prepare.c', 'from_iceberg/schema.c', 'from_iceberg/text.c',
-  'to_iceberg/commit.c', 'to_iceberg/documents.c', 'to_iceberg/draft.c', 'to_iceberg/follow.c',
-  'to_iceberg/foreign.c', 'to_iceberg/new_files.c',
-  'to_iceberg/old_files.c', 'to_iceberg/rules.c', 'to_iceberg/snapshot.c', 'to_iceberg/spelling.c',
-  include_directories: src_inc, dependencies: [writer_dep])
-delta_dep = declare_dependency(link_with: delta_lib, dependencies: [writer_dep])
+  'actions.c', 'checkpoint.c', 'columns.c', 'log.c', 'paths.c', 'properties.c', 'settings.c',
+  'state.c', 'tally.c', 'tidy.c', 'values.c', 'vector.c', 'whole.c', 'from_iceberg/changes.c',
+  'from_iceberg/definition.c', 'from_iceberg/files.c', 'from_iceberg/prepare.c',
+  'from_iceberg/schema.c', 'from_iceberg/text.c', 'to_iceberg/commit.c', 'to_iceberg/draft.c',
+  'to_iceberg/follow.c', 'to_iceberg/rules.c', 'to_iceberg/spelling.c',
+  include_directories: src_inc, dependencies: [foreign_dep])
+delta_dep = declare_dependency(link_with: delta_lib, dependencies: [foreign_dep])

@@ -1,30 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * paths.h - the names of a table's files in both formats.
+ * paths.h - the names of a Delta table's files.
  *
- * Delta's paths are URIs, mostly relative to the table. Iceberg's are absolute and not encoded, and
- * writers spell their beginnings differently. A file's `key` is the same for all spellings: its
- * decoded path, relative if the file lies in the table's folder.
- *
- * Results are in the arena or borrowed; data == NULL: no memory.
+ * Delta's paths are URIs, mostly relative to the table. Decoding a path gives its key
+ * (table/foreign/keys.h). Results are in the arena or borrowed; data == NULL: no memory.
  */
-#include "table/delta/store.h"
+#include "table/foreign/keys.h"
 
 #define DELTA_LOG "_delta_log"
 #define DELTA_STAGED "_staged_commits"
 /* Delta's VACUUM and Iceberg's removal of orphans pass over folders that begin with '_'. */
 #define DELTA_VECTORS "_vectors"
-#define FOREIGN_ICEBERG_FOLDER "_iceberg"
 
 struct str delta_key_of_path(struct str table, struct str path, struct arena *arena);
-struct str foreign_key_of_location(struct str table, struct str location, struct arena *arena);
-bool foreign_key_is_inside(struct str key);
-static inline struct hash128 foreign_key_id(struct str key)
-{
-    return hash128(key, 0);
-}
-struct str foreign_location_of_key(struct str table, struct str key, struct arena *arena);
 /* Whether the path has only characters that no writer encodes. */
 bool delta_path_is_plain(struct str path);
 /* Whether the path begins with "./", or encodes a character that deltalake does not encode. */

@@ -4,11 +4,11 @@
  * properties.h - the properties of an Iceberg table that give it a Delta log (docs/delta.md).
  */
 #include "base/json.h"
+#include "table/foreign/properties.h"
 
 #define DELTA_ENABLED "delta-log.enabled"
 #define DELTA_WRITERS "delta-log.writers"
 #define DELTA_FOLLOWED "delta-log.state" /* of a followed table: its delta_state */
-#define FOREIGN_NAME_MAPPING "schema.name-mapping.default"
 
 /* Who writes the table as Delta. The numbers are on disk. */
 enum delta_mode {
@@ -35,7 +35,3 @@ int64_t delta_checkpoint_interval(const struct json *settings);
 /* The names of the columns in which files then have these ids, and the rows' versions. */
 #define DELTA_ROW_ID_COLUMN "delta.rowTracking.materializedRowIdColumnName"
 #define DELTA_ROW_VERSION_COLUMN "delta.rowTracking.materializedRowCommitVersionColumnName"
-
-/* tarn sets it together with gc.enabled=false when it begins to follow a Delta or Hudi table.
- * Without it, that value is a user's choice (state/catalog/table/table_protection.c). */
-#define GC_UNTIL_ADOPTED "gc.disabled-until-adopted"

@@ -36,21 +36,3 @@ void delta_update_settings(const struct json *configuration, const struct json *
     }
     buf_str(updates, count > 0 ? STR("]}") : STR(""));
 }
-
-void foreign_update_property(const char *name, struct str value, struct buf *updates)
-{
-    buf_printf(updates, ",{\"action\":\"set-properties\",\"updates\":{\"%s\":", name);
-    json_write_string(updates, value);
-    buf_str(updates, STR("}}"));
-}
-
-status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
-                          const struct json **out)
-{
-    struct str text = table_property(table, FOREIGN_NAME_MAPPING);
-    *out = NULL;
-    if (text.size == 0)
-        return OK;
-    return foreign_blame(json_parse_document(arena, text, diag, out), STR(FOREIGN_NAME_MAPPING),
-                         diag);
-}

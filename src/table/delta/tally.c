@@ -4,7 +4,7 @@
  */
 #include "table/delta/tally.h"
 
-#include "table/delta/entries.h"
+#include "table/foreign/entries.h"
 
 #include <inttypes.h>
 

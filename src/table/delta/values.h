@@ -5,10 +5,6 @@
  */
 #include "table/delta/columns.h"
 
-/* Reads `partitionValues` into one datum for each partition column, without their ids. Texts are
- * copied into the arena. A time without a zone is in UTC. ILLEGAL_ARGUMENT, NOMEM. */
-status foreign_partition_read(const struct foreign_columns *columns, const struct json *values,
-                              struct arena *arena, struct diag *diag, struct avro_datum *out);
 /* Writes `partitionValues` for an Iceberg file. ILLEGAL_ARGUMENT: Delta cannot say them. */
 status delta_partition_write(const struct foreign_columns *columns, const struct spec *spec,
                              const struct data_file *file, struct diag *diag, struct buf *out);

@@ -11,7 +11,7 @@
 #include "base/id_set.h"
 #include "base/property.h"
 #include "table/delta/to_iceberg/follow.h"
-#include "table/delta/to_iceberg/foreign.h"
+#include "table/foreign/snapshot.h"
 #include "table/hive/names.h"
 #include "table/hive/types.h"
 #include "table/hudi/follow.h"
@@ -111,10 +111,10 @@ static status write_hive_schema(struct hive_value table, struct buf *out, struct
     return OK;
 }
 
-static status define(struct delta_draft *draft, struct hive_value table)
+static status define(struct foreign_draft *draft, struct hive_value table)
 {
     struct buf sparks, hives, keys;
-    const struct json *a = NULL, *b = NULL;
+    const struct json *a = NULL, *b = NULL, *partitions = NULL;
     struct hive_value key;
     bool is_new = false;
 
@@ -140,8 +140,9 @@ static status define(struct delta_draft *draft, struct hive_value table)
         json_write_string(&keys, hive_text(key, COLUMN_NAME));
     }
     buf_byte(&keys, ']');
-    TRY(buf_finish(&keys, "the partition columns", draft->diag));
-    return foreign_define(draft, buf_view(is_current ? &sparks : &hives), buf_view(&keys), &is_new);
+    TRY(json_parse_buf(&keys, draft->diag, &partitions));
+    return foreign_draft_define_by_name(draft, buf_view(is_current ? &sparks : &hives), partitions,
+                                        &is_new);
 }
 
 /* --- files --- */
@@ -172,7 +173,8 @@ static status take_file(void *context, const struct foreign_entry *entry, struct
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the file %.*s lies in a further folder, which only some engines read",
                     STR_ARG(str_cut(key, 300)));
-    return foreign_add(&listing->snapshot, key, entry->bytes, listing->values);
+    return foreign_snapshot_add(
+        &listing->snapshot, &(struct foreign_file){key, (int64_t)entry->bytes, listing->values});
 }
 
 static status read_values(struct listing *listing, struct str name, struct diag *diag)
@@ -196,7 +198,7 @@ static status read_values(struct listing *listing, struct str name, struct diag 
 
 static status add_partition(struct listing *listing, const struct hive_adopted_partition *partition)
 {
-    struct delta_draft *draft = listing->snapshot.draft;
+    struct foreign_draft *draft = listing->snapshot.draft;
     struct str location = partition->location, folder = STR("");
     bool is_new = false;
 
@@ -218,8 +220,8 @@ static status add_partition(struct listing *listing, const struct hive_adopted_p
     return draft->store->list(draft->store, location, take_file, listing, draft->diag);
 }
 
-static status add_files(struct delta_draft *draft, const struct hive_adopted_partition *partitions,
-                        size_t count)
+static status add_files(struct foreign_draft *draft,
+                        const struct hive_adopted_partition *partitions, size_t count)
 {
     struct listing listing = {.folders.allocator = draft->store->allocator};
     status result = OK;
@@ -264,7 +266,8 @@ status hive_adopt(struct foreign_store *store, struct hive_value table,
                   const struct hive_adopted_partition *partitions, size_t count,
                   struct arena *arena, struct diag *diag, struct str *out_location)
 {
-    struct delta_draft draft = {store, arena, diag, .foreign = {STR(FOREIGN_ADOPTED), STR("hive")}};
+    struct foreign_draft draft = {store, arena, diag,
+                                  .source = {STR(FOREIGN_ADOPTED), STR("hive")}};
     const struct hive_adopted_partition whole = {STR(""), store->location};
     struct delta_imported imported;
     struct buf properties;
@@ -277,7 +280,7 @@ status hive_adopt(struct foreign_store *store, struct hive_value table,
         return OK;
     }
     TRY(check_table(table, diag));
-    TRY(foreign_create(&draft));
+    TRY(foreign_draft_create(&draft, STR(""), 2));
     TRY(define(&draft, table));
     TRY(draft.columns.partition_count > 0 ? add_files(&draft, partitions, count)
                                           : add_files(&draft, &whole, 1));

@@ -3,7 +3,7 @@
 /*
  * adopt.h - a Hive table as an Iceberg table with the same files.
  */
-#include "table/delta/store.h"
+#include "table/foreign/store.h"
 #include "table/hive/structs.h"
 
 /* In place of a metadata file, in a request that registers a table under a Hive table's name. */

@@ -10,9 +10,8 @@
  */
 #include "table/hudi/follow.h"
 
-#include "table/delta/settings.h"
-#include "table/delta/to_iceberg/foreign.h"
-#include "table/delta/to_iceberg/old_files.h"
+#include "table/foreign/old_files.h"
+#include "table/foreign/snapshot.h"
 #include "table/hudi/groups.h"
 #include "table/hudi/schema.h"
 
@@ -21,7 +20,7 @@
 enum { REMEMBERED = 50, STATE_BYTES_MAX = 32 << 20 };
 
 struct follower {
-    struct delta_draft draft;
+    struct foreign_draft draft;
     struct hudi_timeline timeline;
     bool *has; /* for each commit of the timeline */
     const struct hudi_instant *next;
@@ -32,9 +31,9 @@ struct follower {
 
 static status read_timeline(struct follower *self, bool adopts)
 {
-    struct delta_draft *draft = &self->draft;
+    struct foreign_draft *draft = &self->draft;
 
-    draft->foreign = (struct snapshot_property){STR(SUMMARY_INSTANT), STR("")};
+    draft->source = (struct snapshot_property){STR(SUMMARY_INSTANT), STR("")};
     TRY(hudi_timeline_read(draft->store, draft->arena, draft->diag, &self->timeline));
     if (adopts)
         TRY(hudi_fence(draft->store, draft->arena, draft->diag, &self->timeline));
@@ -104,20 +103,21 @@ status hudi_is_behind(struct foreign_store *store, struct str state, struct aren
 
 /* --- all files anew --- */
 
-static status define(struct delta_draft *draft, struct str avro, bool *out_is_new)
+static status define(struct foreign_draft *draft, struct str avro, bool *out_is_new)
 {
     struct str schema;
 
     if (avro.size == 0)
         return FAIL(draft->diag, ILLEGAL_ARGUMENT, "the Hudi table has no schema yet");
     TRY(hudi_schema_convert(avro, draft->arena, draft->diag, &schema));
-    return foreign_define(draft, schema, STR("[]"), out_is_new);
+    return foreign_draft_define_by_name(draft, schema, NULL, out_is_new);
 }
 
 static status add_base(struct foreign_snapshot *snapshot, struct str key, uint64_t size_bytes)
 {
     if (str_ends(key, STR(".parquet")))
-        return foreign_add(snapshot, key, size_bytes, NULL);
+        return foreign_snapshot_add(snapshot,
+                                    &(struct foreign_file){key, (int64_t)size_bytes, NULL});
     return FAIL(snapshot->draft->diag, ILLEGAL_ARGUMENT, "the base file %.*s is not Parquet",
                 STR_ARG(str_cut(key, 300)));
 }
@@ -125,7 +125,7 @@ static status add_base(struct foreign_snapshot *snapshot, struct str key, uint64
 static status rebuild(struct follower *self)
 {
     const struct hudi_timeline *timeline = &self->timeline;
-    struct delta_draft *draft = &self->draft;
+    struct foreign_draft *draft = &self->draft;
     struct foreign_snapshot snapshot = {.draft = NULL};
     struct hudi_groups groups;
     bool is_new = false, is_first = draft->table.current == NULL;
@@ -133,7 +133,7 @@ static status rebuild(struct follower *self)
 
     for (size_t i = 0; i < timeline->commit_count; i++) {
         self->has[i] = true;
-        draft->foreign.value = timeline->commits[i].begin;
+        draft->source.value = timeline->commits[i].begin;
     }
     self->missing_count = 0;
     TRY_OUT(result, hudi_groups_read(draft->store, timeline, draft->arena, draft->diag, &groups));
@@ -245,7 +245,7 @@ static status make_snapshot(struct commit *commit, const struct json *json)
 
 static status take_next(struct follower *self)
 {
-    struct delta_draft *draft = &self->draft;
+    struct foreign_draft *draft = &self->draft;
     struct commit commit = {
         {note_written, note_replaced, draft->diag},
         {.paths = {draft->store->allocator, sizeof(struct group_change)}, .find = find_change},
@@ -255,7 +255,7 @@ static status take_next(struct follower *self)
     bool is_new = false;
     status result = OK;
 
-    draft->foreign.value = commit.instant;
+    draft->source.value = commit.instant;
     TRY(hudi_commit_read(draft->store, &self->timeline, self->next, draft->arena, draft->diag,
                          &json));
     TRY(hudi_commit_schema(json, draft->diag, &schema));
@@ -281,9 +281,9 @@ out:
 
 static status catch_up(struct follower *self, const struct table *table, bool adopts)
 {
-    struct delta_draft *draft = &self->draft;
+    struct foreign_draft *draft = &self->draft;
 
-    TRY(delta_draft_open(draft, table, NULL));
+    TRY(foreign_draft_open(draft, table));
     if (!self->is_lost && self->next == NULL)
         return OK;
     if (!self->is_lost && !(adopts && self->missing_count > 1)) {
@@ -292,7 +292,7 @@ static status catch_up(struct follower *self, const struct table *table, bool ad
             return taken;
         /* This commit cannot be converted alone, so all file groups are read instead (F1). */
         diag_reset(draft->diag);
-        TRY(delta_draft_open(draft, table, NULL));
+        TRY(foreign_draft_open(draft, table));
     }
     return rebuild(self);
 }
@@ -335,7 +335,7 @@ status hudi_import(struct foreign_store *store, bool adopts, struct arena *arena
                     "it was adopted as an Iceberg table, which may have newer rows. Register that "
                     "table's metadata file, or go back to Hudi by deleting %.*s/%.*s",
                     STR_ARG(str_cut(self.timeline.folder, 200)), STR_ARG(self.timeline.fence));
-    TRY(foreign_create(&self.draft));
+    TRY(foreign_draft_create(&self.draft, STR(""), 2));
     TRY(rebuild(&self));
     TRY(write_state(&self, &state));
     buf_init(&properties, arena, 2 * STATE_BYTES_MAX);

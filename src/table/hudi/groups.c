@@ -12,7 +12,7 @@
  */
 #include "table/hudi/groups.h"
 
-#include "table/delta/actions.h"
+#include "table/foreign/keys.h"
 
 static struct hash128 group_of(struct str folder, struct str id)
 {

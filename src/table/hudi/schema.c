@@ -4,7 +4,7 @@
  */
 #include "table/hudi/schema.h"
 
-#include "table/delta/columns.h"
+#include "table/foreign/columns.h"
 
 enum { TEXT_BYTES_MAX = 64 << 20, NAMED_MAX = 4096 };
 

@@ -8,7 +8,7 @@
 
 #include "base/property.h"
 #include "table/avro/avro.h"
-#include "table/delta/actions.h"
+#include "table/foreign/keys.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  *
  * Spec: https://hudi.apache.org/learn/tech-specs-1point0
  */
-#include "table/delta/store.h"
+#include "table/foreign/store.h"
 
 #define HUDI_FOLDER ".hoodie"
 enum { HUDI_INSTANTS_MAX = 1000000 };

@@ -54,11 +54,10 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
     return OK;
 }
 
-static status go_on(struct foreign_store *self, int64_t version, uint64_t files, struct diag *diag)
+static status go_on(struct foreign_store *self, uint64_t files, struct diag *diag)
 {
     struct purge_host *host = CONTAINER_OF(self, struct delta_task, files.all.base)->work->host;
 
-    (void)version;
     (void)files;
     return host->go_on(host) ? OK : FAIL(diag, CANCELLED, "the task was stopped; it will go on");
 }

@@ -72,11 +72,11 @@ struct str catalog_delta_commit_file(const struct catalog_delta_job *job)
 static status take_draft(const struct catalog_delta_job *job, struct delta_draft *draft,
                          struct buf *body, struct delta_prepared *made)
 {
-    TRY(buf_finish(&draft->updates, "a commit", job->diag));
-    TRY(buf_finish(&draft->own_updates, "a commit", job->diag));
+    TRY(buf_finish(&draft->base.updates, "a commit", job->diag));
+    TRY(buf_finish(&draft->base.own_updates, "a commit", job->diag));
     TRY(buf_finish(body, "a commit", job->diag));
     made->state = draft->state;
-    made->updates = buf_view(&draft->own_updates);
+    made->updates = buf_view(&draft->base.own_updates);
     TRY(keep_prepared(job, made));
     return json_parse_document(job->arena, buf_view(body), job->diag, job->body);
 }
@@ -85,7 +85,7 @@ static status take_draft(const struct catalog_delta_job *job, struct delta_draft
 static status read_first_commit(const struct catalog_delta_job *job)
 {
     struct foreign_store *store = job->store;
-    struct delta_draft draft = {store, job->scratch, job->diag, .is_checked = true};
+    struct delta_draft draft = {{store, job->scratch, job->diag, .is_checked = true}};
     struct delta_prepared made = {.name = STR("")};
     struct str file = catalog_delta_commit_file(job);
     const struct delta_segment segment = {.version = 0};
@@ -98,13 +98,14 @@ static status read_first_commit(const struct catalog_delta_job *job)
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "the log has later versions: import the table");
     TRY(delta_draft_create(&draft, job->work->uuid, job->new_format_version));
     TRY(delta_draft_commit(&draft, &segment, file));
-    foreign_update_property(DELTA_ENABLED, STR("true"), &draft.own_updates);
-    foreign_update_property(DELTA_WRITERS, STR("catalog"), &draft.own_updates);
-    foreign_update_property("write.parquet.compression-codec", STR("zstd"), &draft.own_updates);
+    foreign_update_property(DELTA_ENABLED, STR("true"), &draft.base.own_updates);
+    foreign_update_property(DELTA_WRITERS, STR("catalog"), &draft.base.own_updates);
+    foreign_update_property("write.parquet.compression-codec", STR("zstd"),
+                            &draft.base.own_updates);
     buf_init(&body, job->scratch, FOREIGN_ARENA_BYTES_MAX);
-    catalog_delta_begin_creation(&body, draft.table.uuid, store->location,
-                                 draft.table.format_version);
-    buf_str(&body, buf_view(&draft.updates));
+    catalog_delta_begin_creation(&body, draft.base.table.uuid, store->location,
+                                 draft.base.table.format_version);
+    buf_str(&body, buf_view(&draft.base.updates));
     buf_str(&body, STR("]}"));
     return take_draft(job, &draft, &body, &made);
 }
@@ -114,7 +115,7 @@ static status read_commit(const struct catalog_delta_job *job)
     const struct delta_request *request = &job->step->request;
     const struct delta_staged *commit = &job->work->commit;
     struct foreign_store *store = job->store;
-    struct delta_draft draft = {store, job->scratch, job->diag, .is_checked = true};
+    struct delta_draft draft = {{store, job->scratch, job->diag, .is_checked = true}};
     struct delta_prepared made = {.name = commit->name};
     struct str file = catalog_delta_commit_file(job);
     struct delta_staged *staged =
@@ -141,7 +142,7 @@ static status read_commit(const struct catalog_delta_job *job)
     else
         buf_i64(&body, table->current->id);
     buf_str(&body, STR("}],\"updates\":["));
-    buf_str(&body, str_from_pos(buf_view(&draft.updates), 1));
+    buf_str(&body, str_from_pos(buf_view(&draft.base.updates), 1));
     buf_str(&body, STR("]}"));
     return take_draft(job, &draft, &body, &made);
 }

@@ -5,9 +5,9 @@
  * Only manifests that one of the snapshots lacks are compared. If deletes have changed, all delete
  * manifests of the new snapshot are read, since a Delta vector has all deleted rows of its file.
  */
-#include "table/delta/entries.h"
 #include "table/delta/from_iceberg/job.h"
-#include "table/delta/locate.h"
+#include "table/foreign/entries.h"
+#include "table/foreign/locate.h"
 #include "table/parquet/position_file.h"
 
 enum { KEPT_BYTES = 1 << 16 };

@@ -7,9 +7,9 @@
  *     looks them up there, the newest commits first. An append reads no log.
  * F2  A file that gets a new vector keeps all else that its add had, such as its row ids.
  */
-#include "table/delta/footers.h"
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/values.h"
+#include "table/foreign/footers.h"
 
 #include <inttypes.h>
 

@@ -269,7 +269,8 @@ static status write_updates(struct delta_job *job, const struct delta_state *bef
                           &updates);
     /* The files of Delta's writers have no field ids. */
     if (request->to > DELTA_CLOSED && job->state.metadata != before->metadata) {
-        delta_write_mapping(&job->columns, configuration, &mapping);
+        const struct foreign_hidden hidden = delta_hidden_columns(configuration);
+        foreign_write_mapping(&job->columns, &hidden, &mapping);
         foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&mapping), &updates);
     }
     *out = buf_view(&updates);

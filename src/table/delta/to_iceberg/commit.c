@@ -5,9 +5,9 @@
  * A commit is read twice: first for the paths that it changes, then for the files that it adds.
  * Delta may add a file that the table already has. The snapshot then keeps its one entry.
  */
-#include "table/delta/to_iceberg/old_files.h"
 #include "table/delta/to_iceberg/rules.h"
 #include "table/delta/to_iceberg/spelling.h"
+#include "table/foreign/old_files.h"
 
 enum { SMALL_COMMIT_BYTES = 4 << 20 };
 
@@ -30,11 +30,11 @@ static status read_actions(struct commit *commit, unsigned kinds,
                            status (*take)(void *context, const struct delta_action *action,
                                           struct diag *diag))
 {
-    const struct delta_reading reading = {commit->draft->store, kinds, .take = take,
+    const struct delta_reading reading = {commit->draft->base.store, kinds, .take = take,
                                           .context = commit};
     return commit->text.data != NULL
-               ? delta_read_lines(&reading, commit->text, commit->draft->diag)
-               : delta_read_commit(&reading, commit->location, commit->draft->diag);
+               ? delta_read_lines(&reading, commit->text, commit->draft->base.diag)
+               : delta_read_commit(&reading, commit->location, commit->draft->base.diag);
 }
 
 static bool only_grows_vectors(struct str operation)
@@ -52,12 +52,12 @@ static status note_action(void *context, const struct delta_action *action, stru
         commit->changes.only_grows_vectors =
             only_grows_vectors(json_text(action->body, "operation"));
     if (!is_add && action->kind != DELTA_REMOVE)
-        return delta_state_take(&commit->draft->state, action, commit->draft->arena, diag);
-    if (commit->draft->is_checked && !foreign_key_is_inside(json_text(action->body, "path")))
+        return delta_state_take(&commit->draft->state, action, commit->draft->base.arena, diag);
+    if (commit->draft->base.is_checked && !foreign_key_is_inside(json_text(action->body, "path")))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the path %.*s is absolute, and some readers would take it for another file",
                     STR_ARG(str_cut(json_text(action->body, "path"), 300)));
-    if (commit->draft->is_checked)
+    if (commit->draft->base.is_checked)
         TRY(is_add ? delta_spelling_check_add(action, diag)
                    : delta_spellings_note(&commit->spellings, action, diag));
     TRY(id_set_add(&commit->changes.paths, foreign_key_id(action->key), diag, (void *)&change,
@@ -86,7 +86,7 @@ static status add_file(void *context, const struct delta_action *add, struct dia
     if (change == NULL || !change->is_added)
         return FAIL(diag, ILLEGAL_ARGUMENT, "a Delta commit has changed while it was read");
     commit->adds_again |= change->is_found;
-    if (commit->draft->is_checked && change->is_found && !change->is_removed)
+    if (commit->draft->base.is_checked && change->is_found && !change->is_removed)
         TRY(delta_spellings_note(&commit->second_adds, add, diag));
     return delta_snapshot_add(&commit->snapshot, add, change->known);
 }
@@ -105,7 +105,7 @@ static const char *operation_of(const struct commit *commit)
 static status make_snapshot(struct commit *commit)
 {
     status result = OK;
-    TRY_OUT(result, foreign_snapshot_init(&commit->snapshot, commit->draft));
+    TRY_OUT(result, delta_snapshot_init(&commit->snapshot, commit->draft));
     TRY_OUT(result, foreign_carry_old_files(&commit->snapshot, &commit->changes));
     if (commit->changes.needs_rebuild)
         goto out;
@@ -137,15 +137,15 @@ static status add_live_file(void *context, const struct delta_action *add, struc
 
 static status replace_all_files(struct delta_draft *draft, const struct delta_segment *segment)
 {
-    struct rebuild rebuild = {.paths.allocator = draft->store->allocator};
-    const struct delta_reading reading = {draft->store, 1U << DELTA_ADD, .with_stats = true,
+    struct rebuild rebuild = {.paths.allocator = draft->base.store->allocator};
+    const struct delta_reading reading = {draft->base.store, 1U << DELTA_ADD, .with_stats = true,
                                           .take = add_live_file, .context = &rebuild};
-    const struct json *parent = table_current_json(&draft->table);
+    const struct json *parent = table_current_json(&draft->base.table);
     bool only_adds = false;
     status result = OK;
-    TRY_OUT(result, foreign_snapshot_init(&rebuild.snapshot, draft));
+    TRY_OUT(result, delta_snapshot_init(&rebuild.snapshot, draft));
     foreign_snapshot_remove_all(&rebuild.snapshot);
-    TRY_OUT(result, delta_replay(segment, &reading, draft->diag));
+    TRY_OUT(result, delta_replay(segment, &reading, draft->base.diag));
     TRY_OUT(result, foreign_snapshot_flush(&rebuild.snapshot));
     only_adds = parent == NULL && rebuild.snapshot.writer.added.position_deletes == 0;
     if (parent != NULL || rebuild.paths.count > 0)
@@ -161,7 +161,8 @@ status delta_draft_rebuild(struct delta_draft *draft, const struct delta_segment
 {
     const struct delta_state before = draft->state;
     bool is_new = false;
-    TRY(delta_state_replay(draft->store, segment, draft->arena, draft->diag, &draft->state));
+    TRY(delta_state_replay(draft->base.store, segment, draft->base.arena, draft->base.diag,
+                           &draft->state));
     draft->state.timestamp_ms = timestamp_ms;
     TRY(delta__define(draft, &before, &is_new));
     return replace_all_files(draft, segment);
@@ -174,30 +175,31 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
 {
     struct delta_draft *draft = commit->draft;
     struct delta_state *state = &draft->state;
-    const struct schema *schema = draft->table.schema;
+    const struct schema *schema = draft->base.table.schema;
     struct delta_segment whole;
     bool is_new = false;
     TRY(read_actions(commit, ~0U, note_action));
     state->version = segment->version;
     state->timestamp_ms = commit->info.timestamp_ms;
-    if (draft->is_checked)
+    if (draft->base.is_checked)
         TRY(delta_check_commit(draft, &commit->before, &commit->info));
     if (commit->info.definition_count > 0) {
         /* An update that changes nothing, but needs the privilege to alter the table. */
-        buf_str(&draft->updates, STR(",{\"action\":\"set-properties\",\"updates\":{}}"));
+        buf_str(&draft->base.updates, STR(",{\"action\":\"set-properties\",\"updates\":{}}"));
         TRY(delta__define(draft, &commit->before, &is_new));
         TRY(delta_check_columns(draft, schema));
     }
     if (commit->is_unclear)
-        return FAIL(draft->diag, UNPROCESSABLE, "the commit names a file twice");
-    TRY(delta_spellings_check(&commit->spellings, draft->store, segment, arena, draft->diag));
-    if (!is_new || draft->table.current == NULL) {
+        return FAIL(draft->base.diag, UNPROCESSABLE, "the commit names a file twice");
+    TRY(delta_spellings_check(&commit->spellings, draft->base.store, segment, arena,
+                              draft->base.diag));
+    if (!is_new || draft->base.table.current == NULL) {
         TRY(commit->changes.paths.count == 0 ? OK : make_snapshot(commit));
         if (!commit->changes.needs_rebuild)
-            return delta_spellings_check(&commit->second_adds, draft->store, segment, arena,
-                                         draft->diag);
+            return delta_spellings_check(&commit->second_adds, draft->base.store, segment, arena,
+                                         draft->base.diag);
     }
-    TRY(delta_segment_find(draft->store, segment->version, arena, draft->diag, &whole));
+    TRY(delta_segment_find(draft->base.store, segment->version, arena, draft->base.diag, &whole));
     whole.staged = segment->staged;
     whole.staged_count = segment->staged_count;
     return replace_all_files(draft, &whole);
@@ -206,7 +208,7 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
 status delta_draft_commit(struct delta_draft *draft, const struct delta_segment *segment,
                           struct str location)
 {
-    struct foreign_store *store = draft->store;
+    struct foreign_store *store = draft->base.store;
     struct commit commit = {
         .draft = draft,
         .before = draft->state,
@@ -214,14 +216,14 @@ status delta_draft_commit(struct delta_draft *draft, const struct delta_segment 
         .changes = {.paths = {store->allocator, sizeof(struct foreign_change)}}};
     struct arena arena;
     if (location.data == NULL)
-        return NO_MEMORY(draft->diag);
+        return NO_MEMORY(draft->base.diag);
     arena_init(&arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     delta_spellings_init(&commit.spellings, store->allocator);
     delta_spellings_init(&commit.second_adds, store->allocator);
     status result = store->reader.read(&store->reader, location, SMALL_COMMIT_BYTES, &arena,
-                                       draft->diag, &commit.text);
+                                       draft->base.diag, &commit.text);
     if (result.code == STATUS_TOO_LARGE) {
-        diag_reset(draft->diag);
+        diag_reset(draft->base.diag);
         result = OK;
     }
     if (is_ok(result))

@@ -1,278 +1,71 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * draft.c - the schema, partition specs and properties of a draft.
- *
- * The ids of schemas and specs are chosen as the catalog will choose them: that of an equal one,
- * or the next.
+ * draft.c - turns the actions of a Delta commit into the definition and the files of a draft.
  */
 #include "table/delta/to_iceberg/draft.h"
 
 #include "table/delta/settings.h"
+#include "table/delta/values.h"
+#include "table/delta/vector.h"
 
-enum { TEXT_BYTES_MAX = 256 << 20 };
-
-static struct buf text_of(const struct delta_draft *draft)
-{
-    struct buf text;
-    buf_init(&text, draft->arena, TEXT_BYTES_MAX);
-    return text;
-}
-
-/* --- the schema --- */
-
-static bool is_promotion(struct lake_type from, struct lake_type to)
-{
-    if (from.kind == to.kind)
-        return from.scale == to.scale && from.precision <= to.precision;
-    return (from.kind == SCHEMA_INT && to.kind == SCHEMA_LONG) ||
-           (from.kind == SCHEMA_FLOAT && to.kind == SCHEMA_DOUBLE);
-}
-
-/* Whether the bounds in old manifests still mean the same. */
-static bool is_evolution(const struct schema *before, const struct schema *after)
-{
-    for (size_t i = 0; i < schema_field_count(after); i++) {
-        const struct schema_field *field = schema_field_at(after, i);
-        const struct schema_field *old = schema_field_by_id(before, field->id);
-        if (old != NULL && !is_promotion(lake_type_of(old), lake_type_of(field)))
-            return false;
-    }
-    return true;
-}
-
-static status find_schema_id(struct delta_draft *draft, const struct schema *schema, int32_t *out)
-{
-    const struct table *table = &draft->table;
-    const struct json *json;
-    *out = table->schema == NULL ? 0 : table->highest_schema_id + 1;
-    for (struct json_iter iter = json_iter(table->schemas);
-         schema_highest_field_id(schema) <= table->last_column_id &&
-         json_next(&iter, NULL, &json);) {
-        struct schema *known;
-        TRY(schema_parse(draft->arena, json, draft->diag, &known));
-        if (schema_same(known, schema)) {
-            *out = schema_id(known);
-            break;
-        }
-    }
-    return OK;
-}
-
-static status use_schema(struct delta_draft *draft, const struct schema *schema)
-{
-    struct table *table = &draft->table;
-    struct buf text = text_of(draft), all = text_of(draft);
-    struct schema *parsed;
-    int32_t id = 0;
-    TRY(find_schema_id(draft, schema, &id));
-    schema_write(schema, id, &text);
-    TRY(json_parse_buf(&text, draft->diag, &table->schema_json));
-    TRY(schema_parse(draft->arena, table->schema_json, draft->diag, &parsed));
-    buf_printf(&draft->updates, ",{\"action\":\"add-schema\",\"schema\":%.*s}",
-               STR_ARG(buf_view(&text)));
-    buf_str(&draft->updates, STR(",{\"action\":\"set-current-schema\",\"schema-id\":-1}"));
-    bool is_known = table->schema != NULL && id <= table->highest_schema_id;
-    table->schema = parsed;
-    if (is_known)
-        return OK;
-    table->highest_schema_id = id;
-    if (json_size(table->schemas) > 0)
-        json_write(&all, table->schemas);
-    all.size -= all.size > 0;
-    buf_printf(&all, "%c%.*s]", all.size > 0 ? ',' : '[', STR_ARG(buf_view(&text)));
-    return json_parse_buf(&all, draft->diag, &table->schemas);
-}
-
-static status define_schema(struct delta_draft *draft, bool *out_is_new)
-{
-    struct table *table = &draft->table;
-    struct buf text = text_of(draft);
-    const struct json *json;
-    struct schema *schema;
-    if (draft->columns.has_variant && table->format_version < 3) {
-        buf_str(&draft->updates,
-                STR(",{\"action\":\"upgrade-format-version\",\"format-version\":3}"));
-        table->format_version = 3;
-        table->next_row_id = 0;
-    }
-    foreign_write_iceberg_schema(&draft->columns, table->schema_json, &text);
-    TRY(json_parse_buf(&text, draft->diag, &json));
-    TRY(schema_parse(draft->arena, json, draft->diag, &schema));
-    TRY(schema_validate(schema, table->format_version, draft->diag));
-    if (table->schema != NULL && schema_same(table->schema, schema))
-        return OK;
-    *out_is_new |= table->schema != NULL && !is_evolution(table->schema, schema);
-    return use_schema(draft, schema);
-}
-
-static status define_mapping(struct delta_draft *draft)
-{
-    struct buf text = text_of(draft);
-    const struct json *mapping;
-    delta_write_mapping(&draft->columns, delta_configuration(&draft->state), &text);
-    TRY(json_parse_buf(&text, draft->diag, &mapping));
-    if (draft->mapping == NULL || !json_equal(mapping, draft->mapping))
-        foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&text), &draft->own_updates);
-    draft->mapping = mapping;
-    return OK;
-}
-
-/* --- the partition spec --- */
-
-static int32_t partition_field_id(struct table *table, int32_t source)
-{
-    for (size_t i = 0; i < table->spec_count; i++) {
-        for (size_t k = 0; k < table->specs[i].field_count; k++) {
-            const struct spec_field *field = &table->specs[i].fields[k];
-            if (field->source_id == source && str_is(field->transform, "identity"))
-                return field->field_id;
-        }
-    }
-    return ++table->last_partition_id;
-}
-
-/* A column may have been renamed since its spec was made. */
-static bool is_spec_of(const struct spec *spec, const struct foreign_columns *columns)
-{
-    bool is_same = spec->field_count == columns->partition_count;
-    for (size_t i = 0; is_same && i < spec->field_count; i++)
-        is_same = spec->fields[i].source_id == columns->partitions[i]->id &&
-                  str_is(spec->fields[i].transform, "identity");
-    return is_same;
-}
-
-static status add_spec(struct delta_draft *draft, struct buf *updates)
-{
-    struct table *table = &draft->table;
-    struct spec *specs = ARENA_ARRAY(draft->arena, struct spec, table->spec_count + 1), *spec;
-    struct buf text = text_of(draft);
-    const struct json *json;
-    int64_t id = 0;
-    if (specs == NULL)
-        return NO_MEMORY(draft->diag);
-    for (size_t i = 0; i < table->spec_count; i++) {
-        specs[i] = table->specs[i];
-        id = i64_max(id, (int64_t)specs[i].id + 1);
-    }
-    buf_printf(&text, "{\"spec-id\":%lld,\"fields\":[", (long long)id);
-    for (size_t i = 0; i < draft->columns.partition_count; i++) {
-        const struct foreign_column *column = draft->columns.partitions[i];
-        buf_printf(&text,
-                   "%s{\"source-id\":%d,\"field-id\":%d,\"transform\":\"identity\",\"name\":",
-                   i > 0 ? "," : "", column->id, partition_field_id(table, column->id));
-        json_write_string(&text, column->name);
-        buf_byte(&text, '}');
-    }
-    buf_str(&text, STR("]}"));
-    TRY(json_parse_buf(&text, draft->diag, &json));
-    TRY(spec_parse(draft->arena, json, draft->diag, &spec));
-    buf_printf(updates, ",{\"action\":\"add-spec\",\"spec\":%.*s}", STR_ARG(buf_view(&text)));
-    specs[table->spec_count] = *spec;
-    draft->spec = &specs[table->spec_count++];
-    table->specs = specs;
-    return OK;
-}
-
-/* Delta's writers do not know Iceberg's hidden partitions. Their files join a spec without fields,
- * which does not become the default. */
-static status define_spec(struct delta_draft *draft, bool is_partitioned_anew)
-{
-    struct table *table = &draft->table;
-    draft->spec = NULL;
-    for (size_t i = 0; i < table->spec_count; i++)
-        if (is_spec_of(&table->specs[i], &draft->columns))
-            draft->spec = &table->specs[i];
-    if (draft->spec == NULL)
-        TRY(add_spec(draft, is_partitioned_anew ? &draft->updates : &draft->own_updates));
-    if (!is_partitioned_anew)
-        return OK;
-    buf_printf(&draft->updates, ",{\"action\":\"set-default-spec\",\"spec-id\":%d}",
-               draft->spec->id);
-    table->spec = draft->spec;
-    return OK;
-}
-
-static bool has_same_partitions(const struct foreign_columns *a, const struct foreign_columns *b)
-{
-    bool is_same = a->partition_count == b->partition_count;
-    for (size_t i = 0; is_same && i < a->partition_count; i++)
-        is_same = a->partitions[i]->id == b->partitions[i]->id;
-    return is_same;
-}
-
-/* --- all --- */
+#include <inttypes.h>
 
 status delta__define(struct delta_draft *draft, const struct delta_state *before, bool *out_is_new)
 {
     const struct delta_state *state = &draft->state;
-    const struct foreign_columns old = draft->columns;
-    struct table *table = &draft->table;
-    struct foreign_binding binding = {table->schema, draft->mapping, table->last_column_id};
-    bool is_first = table->schema == NULL, is_opened = !is_first && old.root.child_count == 0;
-    TRY(delta_protocol_check(state->protocol, draft->is_checked, draft->diag));
-    TRY(delta_columns_parse(state->metadata, draft->arena, draft->diag, &draft->columns));
-    draft->columns.is_hive_style = draft->foreign.key.size > 0;
-    status bound =
-        foreign_columns_bind(&draft->columns, &binding, draft->arena->allocator, draft->diag);
-    draft->has_other_ids = binding.has_other_ids;
-    TRY(bound);
-    if (!str_eq(json_text(state->metadata, "schemaString"),
-                json_text(before->metadata, "schemaString")) ||
-        (!is_opened && old.is_mapped != draft->columns.is_mapped))
-        TRY(define_schema(draft, out_is_new));
-    table->last_column_id = binding.last_column_id;
-    bool is_partitioned_anew =
-        is_first || (!is_opened && !has_same_partitions(&old, &draft->columns));
-    *out_is_new |= is_partitioned_anew;
-    TRY(define_spec(draft, is_partitioned_anew));
-    if (is_first)
-        buf_str(&draft->updates, STR(FOREIGN_UNSORTED));
-    TRY(define_mapping(draft));
+    struct foreign_draft *base = &draft->base;
+    struct foreign_definition definition = {
+        .hidden = delta_hidden_columns(delta_configuration(state)),
+        .has_same_schema = str_eq(json_text(state->metadata, "schemaString"),
+                                  json_text(before->metadata, "schemaString"))};
+    bool is_opened = foreign_draft_is_just_opened(base);
+    TRY(delta_protocol_check(state->protocol, base->is_checked, base->diag));
+    TRY(delta_columns_parse(state->metadata, base->arena, base->diag, &definition.columns));
+    TRY(foreign_draft_define(base, &definition, out_is_new));
     if (!is_opened)
         delta_update_settings(delta_configuration(state), delta_configuration(before),
-                              delta_configuration(before), &draft->updates);
-    return metrics_plan_create(draft->arena, table->schema, table->properties, table->sort_order,
-                               draft->diag, &draft->plan);
-}
-
-static void begin(struct delta_draft *draft)
-{
-    draft->updates = draft->own_updates = draft->snapshots = text_of(draft);
-    draft->columns = (struct foreign_columns){.partition_count = 0};
-    draft->mapping = NULL;
-    draft->has_other_ids = false;
+                              delta_configuration(before), &base->updates);
+    return OK;
 }
 
 status delta_draft_open(struct delta_draft *draft, const struct table *table,
                         const struct delta_state *state)
 {
     bool is_new = false;
-    begin(draft);
-    draft->table = *table;
-    draft->state = state != NULL ? *state : (struct delta_state){.version = -1};
-    draft->spec = table->spec;
-    TRY(foreign_mapping_of(table, draft->arena, draft->diag, &draft->mapping));
-    return state != NULL ? delta__define(draft, state, &is_new) : OK;
+    draft->state = *state;
+    TRY(foreign_draft_open(&draft->base, table));
+    return delta__define(draft, state, &is_new);
 }
 
 status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t format_version)
 {
-    struct buf text = text_of(draft);
-    struct str folder =
-        arena_printf(draft->arena, "%.*s/" FOREIGN_ICEBERG_FOLDER, STR_ARG(draft->store->location));
-    if (folder.data == NULL)
-        return NO_MEMORY(draft->diag);
-    begin(draft);
     draft->state = (struct delta_state){.version = -1};
-    draft->table = (struct table){.format_version = format_version,
-                                  .uuid = uuid,
-                                  .location = draft->store->location,
-                                  .last_partition_id = PARTITION_LAST_ID_UNPARTITIONED};
-    buf_str(&text, STR("{\"write.metadata.path\":"));
-    json_write_string(&text, folder);
-    buf_byte(&text, '}');
-    foreign_update_property("write.metadata.path", folder, &draft->own_updates);
-    return json_parse_buf(&text, draft->diag, &draft->table.properties);
+    return foreign_draft_create(&draft->base, uuid, format_version);
+}
+
+status delta_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft *draft)
+{
+    struct foreign_draft *base = &draft->base;
+    base->timestamp_ms = draft->state.timestamp_ms;
+    base->source.key = STR(DELTA_SUMMARY_VERSION);
+    TRY(foreign_snapshot_init(snapshot, base));
+    snapshot->read_vector = delta_vector_read;
+    return TEXT_PRINTF(base->arena, base->source.value, base->diag, "%" PRId64,
+                       draft->state.version);
+}
+
+status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
+                          const struct data_file *known)
+{
+    const struct foreign_file file = {
+        .key = add->key,
+        .size_bytes = json_i64_or(add->body, "size", 0),
+        .values = json_get(add->body, "partitionValues"),
+        .vector = add->vector,
+        .known = known,
+        .has_old_times = delta_stats_have_old_times(json_text(add->body, "stats"))};
+    ASSERT(add->kind == DELTA_ADD);
+    return foreign_snapshot_add(snapshot, &file);
 }
 
 void delta_note_info(const struct delta_action *action, struct delta_commit_info *info)

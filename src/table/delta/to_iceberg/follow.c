@@ -85,7 +85,7 @@ static status rebuild_at(struct delta_draft *draft, const struct delta_listing *
 {
     struct delta_segment segment = delta_segment_in(listing, version);
     int64_t timestamp_ms = 0;
-    TRY(time_of(draft->store, version, draft->arena, draft->diag, &timestamp_ms));
+    TRY(time_of(draft->base.store, version, draft->base.arena, draft->base.diag, &timestamp_ms));
     return delta_draft_rebuild(draft, &segment, timestamp_ms);
 }
 
@@ -94,7 +94,7 @@ static status take_next(struct delta_draft *draft)
     const struct delta_segment segment = {.version = draft->state.version + 1};
     return delta_draft_commit(
         draft, &segment,
-        delta_log_file(draft->store->location, segment.version, ".json", draft->arena));
+        delta_log_file(draft->base.store->location, segment.version, ".json", draft->base.arena));
 }
 
 /* Whether the log is the reason, and not the storage or memory. */
@@ -107,11 +107,11 @@ static status state_text(const struct delta_draft *draft, struct str *out)
 {
     struct json_writer w;
     struct buf text;
-    buf_init(&text, draft->arena, TEXT_BYTES_MAX);
+    buf_init(&text, draft->base.arena, TEXT_BYTES_MAX);
     json_writer_init(&w, &text);
     delta_state_write(&draft->state, &w);
     *out = buf_view(&text);
-    return buf_finish(&text, "the state of a Delta log", draft->diag);
+    return buf_finish(&text, "the state of a Delta log", draft->base.diag);
 }
 
 /* --- following --- */
@@ -119,22 +119,22 @@ static status state_text(const struct delta_draft *draft, struct str *out)
 static status write_body(struct delta_draft *draft, const struct table *table, struct str *out)
 {
     struct str state;
-    TRY(check_writers(&draft->state, table->uuid, draft->diag));
+    TRY(check_writers(&draft->state, table->uuid, draft->base.diag));
     TRY(state_text(draft, &state));
-    foreign_update_property(DELTA_FOLLOWED, state, &draft->own_updates);
-    return foreign_draft_write_commit(draft, table, out);
+    foreign_update_property(DELTA_FOLLOWED, state, &draft->base.own_updates);
+    return foreign_draft_write_commit(&draft->base, table, out);
 }
 
 /* *out_is_done is false if a whole version must be read (F1). */
 static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_is_current)
 {
-    struct foreign_store *store = draft->store;
+    struct foreign_store *store = draft->base.store;
     const struct delta_state *state = &draft->state;
     bool is_replaced = false, has_next = false;
-    TRY(delta_follow_is_replaced(store, state, draft->arena, draft->diag, &is_replaced));
-    TRY(foreign_exists(store,
-                       delta_log_file(store->location, state->version + 1, ".json", draft->arena),
-                       draft->diag, &has_next));
+    TRY(delta_follow_is_replaced(store, state, draft->base.arena, draft->base.diag, &is_replaced));
+    TRY(foreign_exists(
+        store, delta_log_file(store->location, state->version + 1, ".json", draft->base.arena),
+        draft->base.diag, &has_next));
     if (state->must_rebuild || is_replaced)
         return OK;
     *out_is_current = !has_next;
@@ -144,14 +144,14 @@ static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_i
     *out_is_done = is_ok(taken);
     if (!is_of_log(taken))
         return taken;
-    diag_reset(draft->diag);
+    diag_reset(draft->base.diag);
     return OK;
 }
 
 status delta_follow(struct foreign_store *store, const struct table *table, struct arena *arena,
                     struct diag *diag, struct str *out_body, int64_t *out_version)
 {
-    struct delta_draft draft = {store, arena, diag};
+    struct delta_draft draft = {{store, arena, diag}};
     struct delta_listing listing;
     struct delta_state state;
     const struct json *json;
@@ -168,7 +168,7 @@ status delta_follow(struct foreign_store *store, const struct table *table, stru
             return OK;
         TRY(delta_draft_open(&draft, table, &state));
         status rebuilt = rebuild_at(&draft, &listing, listing.newest);
-        if (draft.has_other_ids) {
+        if (draft.base.has_other_ids) {
             diag_reset(diag);
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         "column mapping has given the table's columns other ids: register its "
@@ -209,17 +209,17 @@ static status probe_removed(void *context, const struct delta_action *removal, s
 static status find_first_whole(struct delta_draft *draft, const struct delta_listing *listing,
                                int64_t *out)
 {
-    struct probe probe = {draft->store, true};
-    const struct delta_reading reading = {draft->store, 1U << DELTA_REMOVE, .take = probe_removed,
-                                          .context = &probe};
+    struct probe probe = {draft->base.store, true};
+    const struct delta_reading reading = {draft->base.store, 1U << DELTA_REMOVE,
+                                          .take = probe_removed, .context = &probe};
     int64_t oldest = i64_max(listing->oldest, listing->newest - DELTA_HISTORY_MAX + 1);
     for (*out = listing->newest; *out > oldest; --*out) {
         status read = delta_read_commit(
-            &reading, delta_log_file(draft->store->location, *out, ".json", draft->arena),
-            draft->diag);
+            &reading, delta_log_file(draft->base.store->location, *out, ".json", draft->base.arena),
+            draft->base.diag);
         if (!is_of_log(read))
             TRY(read);
-        diag_reset(draft->diag);
+        diag_reset(draft->base.diag);
         if (!is_ok(read) || !probe.is_whole)
             break;
     }
@@ -232,21 +232,21 @@ static status take_history(struct delta_draft *draft, const struct delta_listing
 {
     *out_failed = first;
     /* Each version gets a later time than the one before, and none a time in the future. */
-    draft->store->now_ms = now_ms - (listing->newest - first);
-    TRY(delta_draft_create(draft, draft->table.uuid, format_version));
+    draft->base.store->now_ms = now_ms - (listing->newest - first);
+    TRY(delta_draft_create(draft, draft->base.table.uuid, format_version));
     TRY(rebuild_at(draft, listing, first));
     while (draft->state.version < listing->newest) {
         const struct delta_draft before = *draft;
         *out_failed = draft->state.version + 1;
-        draft->store->now_ms++;
-        buf_clear(&draft->updates);
+        draft->base.store->now_ms++;
+        buf_clear(&draft->base.updates);
         status taken = take_next(draft);
         if (taken.code != STATUS_UNPROCESSABLE) {
             TRY(taken);
             continue;
         }
         /* This commit cannot be converted alone, so the whole version is read instead (F1). */
-        diag_reset(draft->diag);
+        diag_reset(draft->base.diag);
         *draft = before;
         TRY(rebuild_at(draft, listing, *out_failed));
     }
@@ -259,7 +259,7 @@ static status write_metadata(const struct delta_draft *draft, struct str *out_lo
     struct str key, state;
     struct buf own;
     TRY(state_text(draft, &state));
-    buf_init(&own, draft->arena, TEXT_BYTES_MAX);
+    buf_init(&own, draft->base.arena, TEXT_BYTES_MAX);
     foreign_write_property(&own, STR(DELTA_ENABLED), STR("true"));
     foreign_write_property(&own, STR(DELTA_WRITERS), STR("path"));
     foreign_write_property(&own, STR("gc.enabled"), STR("false"));
@@ -270,24 +270,24 @@ static status write_metadata(const struct delta_draft *draft, struct str *out_lo
          json_next(&iter, &key, &value);)
         if (str_starts(key, STR("delta.")) && json_as_str(value, &state))
             foreign_write_property(&own, key, state);
-    return foreign_draft_write_metadata(draft, &own, out_location);
+    return foreign_draft_write_metadata(&draft->base, &own, out_location);
 }
 
 status delta_import(struct foreign_store *store, struct arena *arena, struct diag *diag,
                     struct delta_imported *out)
 {
-    struct delta_draft draft = {store, arena, diag};
+    struct delta_draft draft = {{store, arena, diag}};
     struct delta_listing listing;
     struct delta_state newest;
     char uuid[UUID_TEXT_SIZE];
     int64_t first = 0, failed = 0, now_ms = store->now_ms;
     uuid_format(uuid_v4(&store->prng), uuid);
-    draft.table.uuid = (struct str){uuid, sizeof(uuid)};
+    draft.base.table.uuid = (struct str){uuid, sizeof(uuid)};
     TRY(list_log(store, arena, diag, &listing));
     const struct delta_segment segment = delta_segment_in(&listing, listing.newest);
     TRY(delta_state_replay(store, &segment, arena, diag, &newest));
     TRY(delta_protocol_check(newest.protocol, false, diag));
-    TRY(check_writers(&newest, draft.table.uuid, diag));
+    TRY(check_writers(&newest, draft.base.table.uuid, diag));
     TRY(find_first_whole(&draft, &listing, &first));
     int32_t format_version = (delta_features_of(newest.protocol) & DELTA_HAS(VECTORS)) != 0 ? 3 : 2;
     for (;;) {
@@ -297,7 +297,7 @@ status delta_import(struct foreign_store *store, struct arena *arena, struct dia
         if (first == listing.newest || !is_of_log(taken))
             return taken;
         diag_reset(diag);
-        first = draft.has_other_ids && failed > first ? failed : listing.newest;
+        first = draft.base.has_other_ids && failed > first ? failed : listing.newest;
     }
     *out = (struct delta_imported){.first_version = first, .version = listing.newest};
     return write_metadata(&draft, &out->metadata_location);

@@ -17,7 +17,7 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
     const uint64_t needed = DELTA_HAS(MANAGED) | DELTA_HAS(TIMESTAMPS);
     const uint64_t own = DELTA_HAS(READ_ONLY) | DELTA_HAS(ENDED);
     const struct delta_state *state = &draft->state;
-    struct diag *diag = draft->diag;
+    struct diag *diag = draft->base.diag;
     size_t definitions =
         (size_t)(state->protocol != before->protocol) + (state->metadata != before->metadata);
     if (state->protocol == NULL || state->metadata == NULL || info->definition_count != definitions)
@@ -28,9 +28,10 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "a managed table needs the features catalogManaged and inCommitTimestamp, and "
                     "delta.enableInCommitTimestamps=true. To give it up: tarn table release");
-    if (!str_eq_nocase(json_text(delta_configuration(state), DELTA_TABLE_ID), draft->table.uuid))
+    if (!str_eq_nocase(json_text(delta_configuration(state), DELTA_TABLE_ID),
+                       draft->base.table.uuid))
         return FAIL(diag, ILLEGAL_ARGUMENT, "the setting " DELTA_TABLE_ID " must be %.*s",
-                    STR_ARG(draft->table.uuid));
+                    STR_ARG(draft->base.table.uuid));
     if (info->in_commit_ms <= 0)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the commit must begin with a commitInfo that has an inCommitTimestamp");
@@ -39,7 +40,7 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
                     "the inCommitTimestamp %" PRId64
                     " is not after that of the last commit, %" PRId64,
                     info->in_commit_ms, before->timestamp_ms);
-    if (info->in_commit_ms > draft->store->now_ms + AHEAD_MS_MAX)
+    if (info->in_commit_ms > draft->base.store->now_ms + AHEAD_MS_MAX)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the inCommitTimestamp is more than a day ahead: set the writer's clock");
     return OK;
@@ -47,14 +48,14 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
 
 status delta_check_columns(const struct delta_draft *draft, const struct schema *before)
 {
-    const struct schema *schema = draft->table.schema;
-    if (before == NULL || before == schema || draft->columns.is_mapped)
+    const struct schema *schema = draft->base.table.schema;
+    if (before == NULL || before == schema || draft->base.columns.is_mapped)
         return OK;
     for (size_t i = 0; i < schema_field_count(schema); i++) {
         const struct schema_field *field = schema_field_at(schema, i);
         if (schema_field_by_id(before, field->id) == NULL &&
             delta_is_former(&draft->state, field->full_name))
-            return FAIL(draft->diag, ILLEGAL_ARGUMENT,
+            return FAIL(draft->base.diag, ILLEGAL_ARGUMENT,
                         "the table had a column %.*s before, and old files still have its values: "
                         "choose another name",
                         STR_ARG(str_cut(field->full_name, 100)));

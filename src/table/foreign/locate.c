@@ -2,9 +2,9 @@
 /*
  * locate.c - compares the hashes of some files with the cached hashes of each manifest.
  */
-#include "table/delta/locate.h"
+#include "table/foreign/locate.h"
 
-#include "table/delta/entries.h"
+#include "table/foreign/entries.h"
 #include "table/parquet/position_file.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 /*
  * entries.c - visits the live entries of an Iceberg manifest, each with the key of its file.
  */
-#include "table/delta/entries.h"
+#include "table/foreign/entries.h"
 
 enum { KEPT_BYTES = 1 << 16 };
 

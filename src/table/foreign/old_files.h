@@ -2,10 +2,10 @@
 #pragma once
 /*
  * old_files.h - carries the manifests of the parent into a new snapshot, without the files and
- * deletes that a Delta commit takes away.
+ * deletes that a commit takes away.
  */
 #include "base/id_set.h"
-#include "table/delta/to_iceberg/snapshot.h"
+#include "table/foreign/snapshot.h"
 
 /* What a commit does to one path. A new vector is a remove and an add. */
 struct foreign_change {

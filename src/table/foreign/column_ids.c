@@ -1,21 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * column_ids.c - the field ids of Delta's columns, and the Iceberg schema and name mapping that
+ * column_ids.c - the field ids of a table's columns, and the Iceberg schema and name mapping that
  * have them.
  *
  * Fields of structs are numbered before the elements of lists and maps, in the order in which Delta
  * numbers them. So a table that turns column mapping on often keeps its ids.
  */
 #include "base/id_set.h"
-#include "table/delta/columns.h"
-#include "table/delta/properties.h"
+#include "table/foreign/columns.h"
 
 enum {
     /* Delta's next column takes maxColumnId + 1, so ids that tarn makes up lie far above. */
     MADE_UP_FIRST = 1000000,
     ID_MAX = 2147000000,
-    HIDDEN_FIRST = 2147483000, /* for columns of files that the table does not have */
-    HIDDEN_COUNT = 6
+    HIDDEN_FIRST = 2147483000 /* for columns of files that the table does not have */
 };
 
 struct known {
@@ -91,8 +89,7 @@ static status bind_known(struct binder *binder, struct foreign_column *parent)
         const struct known *known = parent->id < 0 ? NULL : id_set_find(&binder->names, name);
         bool is_taken = id_set_find(&binder->owners, id_key(column->given_id)) != NULL;
         if (column->given_id > ID_MAX)
-            return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a Delta column has an id above %d",
-                        ID_MAX);
+            return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a column has an id above %d", ID_MAX);
         if (column->given_id != 0 && (known != NULL ? known->id != column->given_id : is_taken)) {
             binding->has_other_ids = true;
             return FAIL(binder->diag, ILLEGAL_ARGUMENT,
@@ -224,19 +221,12 @@ static void write_entries(const struct foreign_column *parent, bool is_hive_styl
     write_former(parent, out);
 }
 
-void delta_write_mapping(const struct foreign_columns *columns, const struct json *configuration,
-                         struct buf *out)
+void foreign_write_mapping(const struct foreign_columns *columns,
+                           const struct foreign_hidden *of_files, struct buf *out)
 {
-    /* PyIceberg fails on a column of a file that has no id. */
-    const struct str of_delta[HIDDEN_COUNT] = {STR("_change_type"),
-                                               json_text(configuration, DELTA_ROW_ID_COLUMN),
-                                               json_text(configuration, DELTA_ROW_VERSION_COLUMN)};
-    const struct str of_hudi[HIDDEN_COUNT] = {
-        STR("_hoodie_commit_time"),    STR("_hoodie_commit_seqno"), STR("_hoodie_record_key"),
-        STR("_hoodie_partition_path"), STR("_hoodie_file_name"),    STR("_hoodie_operation")};
-    const struct str *hidden = columns->is_hive_style ? of_hudi : of_delta;
+    const struct str *hidden = of_files->names;
     write_entries(&columns->root, columns->is_hive_style, out);
-    for (size_t i = 0; i < HIDDEN_COUNT; i++) {
+    for (size_t i = 0; i < FOREIGN_HIDDEN_MAX; i++) {
         int32_t known = foreign_mapped_id(columns->root.names, hidden[i]);
         if (hidden[i].size == 0 || foreign_child_named(&columns->root, hidden[i], 0) != NULL ||
             (known > 0 && known <= ID_MAX))

@@ -4,14 +4,14 @@
  * snapshot.h - one new snapshot of a draft. Its manifests are stored as they fill, so memory does
  * not grow with the number of files.
  */
-#include "table/delta/footers.h"
-#include "table/delta/to_iceberg/draft.h"
+#include "table/foreign/draft.h"
+#include "table/foreign/footers.h"
 #include "table/iceberg/positions.h"
 
 enum { FOREIGN_OPEN_MANIFESTS = 4 };
 
 struct foreign_snapshot {
-    struct delta_draft *draft;
+    struct foreign_draft *draft;
     struct arena arena;
     struct snapshot_writer writer;
     struct avro_value summaries; /* of no partitions; for its type */
@@ -32,10 +32,13 @@ struct foreign_snapshot {
     } *files;
     size_t file_count;
     uint64_t files_done;
+    /* A format with deletion vectors sets it, to read the rows that a descriptor names. */
+    status (*read_vector)(struct foreign_store *store, const struct json *vector, struct diag *diag,
+                          struct positions *out);
 };
 
 /* Deinit it also after a failure. */
-status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft *draft);
+status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct foreign_draft *draft);
 void foreign_snapshot_deinit(struct foreign_snapshot *snapshot);
 /* The location of a new file in the folder for metadata. */
 struct str foreign_snapshot_file(struct foreign_snapshot *snapshot, const char *ending,
@@ -47,9 +50,17 @@ void foreign_snapshot_remove_all(struct foreign_snapshot *snapshot);
 /* Stores the manifests and their list, and makes the snapshot the draft's current one. */
 status foreign_snapshot_finish(struct foreign_snapshot *snapshot, const char *operation);
 
-/* new_files.c: adds the file of an add action, with its vector. `known`: the table has the file
- * already, as this; it must live until the snapshot is finished. */
-status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
-                          const struct data_file *known);
+/* --- new_files.c --- */
+
+struct foreign_file {
+    struct str key;
+    int64_t size_bytes;
+    const struct json *values; /* of the partition columns, as texts by name; may be NULL */
+    const struct json *vector; /* for `read_vector`; NULL: no row is deleted */
+    /* The table has the file already, as this. It must live until the snapshot is finished. */
+    const struct data_file *known;
+    bool has_old_times; /* see struct foreign_footer */
+};
+status foreign_snapshot_add(struct foreign_snapshot *snapshot, const struct foreign_file *add);
 /* Call it after the last file. */
 status foreign_snapshot_flush(struct foreign_snapshot *snapshot);

@@ -52,8 +52,7 @@ struct foreign_store {
     status (*each)(struct foreign_store *self, size_t count, foreign_each *each, void *context,
                    struct diag *diag);
     /* Hears how far long work has come, and may end it. May be NULL. */
-    status (*progress)(struct foreign_store *self, int64_t version, uint64_t files,
-                       struct diag *diag);
+    status (*progress)(struct foreign_store *self, uint64_t files, struct diag *diag);
     /* A cache that outlives this work, and may forget anything. Both functions may be NULL.
      * `cache_test` returns whether the cache has the key, and only then stores the test's
      * result. */

@@ -2,14 +2,13 @@
 /*
  * documents.c - what a draft has gathered, as a commit or as a metadata file.
  */
-#include "table/delta/settings.h"
-#include "table/delta/to_iceberg/draft.h"
+#include "table/foreign/draft.h"
 
 #include <inttypes.h>
 
 enum { TEXT_BYTES_MAX = 512 << 20 };
 
-status foreign_draft_write_commit(const struct delta_draft *draft, const struct table *table,
+status foreign_draft_write_commit(const struct foreign_draft *draft, const struct table *table,
                                   struct str *out)
 {
     struct buf body;
@@ -34,6 +33,23 @@ status foreign_draft_write_commit(const struct delta_draft *draft, const struct 
     return buf_finish(&body, "a commit", draft->diag);
 }
 
+void foreign_update_property(const char *name, struct str value, struct buf *updates)
+{
+    buf_printf(updates, ",{\"action\":\"set-properties\",\"updates\":{\"%s\":", name);
+    json_write_string(updates, value);
+    buf_str(updates, STR("}}"));
+}
+
+status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
+                          const struct json **out)
+{
+    struct str text = table_property(table, FOREIGN_NAME_MAPPING);
+    *out = NULL;
+    if (text.size == 0)
+        return OK;
+    return foreign_blame(json_parse_document(arena, text, diag, out), STR(FOREIGN_NAME_MAPPING),
+                         diag);
+}
 static void write_text(struct buf *out, const char *before, struct str text)
 {
     buf_str(out, str_from(before));
@@ -46,7 +62,7 @@ void foreign_write_property(struct buf *out, struct str name, struct str value)
     write_text(out, ":", value);
 }
 
-static status write_properties(const struct delta_draft *draft, const struct buf *own,
+static status write_properties(const struct foreign_draft *draft, const struct buf *own,
                                struct buf *out)
 {
     struct buf mapping;
@@ -62,7 +78,7 @@ static status write_properties(const struct delta_draft *draft, const struct buf
     return buf_finish(&mapping, "a name mapping", draft->diag);
 }
 
-static status write_history(const struct delta_draft *draft, struct buf *out)
+static status write_history(const struct foreign_draft *draft, struct buf *out)
 {
     const struct table_snapshot *current = draft->table.current;
     const struct json *snapshots, *one;
@@ -85,7 +101,7 @@ static status write_history(const struct delta_draft *draft, struct buf *out)
     return OK;
 }
 
-status foreign_draft_write_metadata(const struct delta_draft *draft, const struct buf *properties,
+status foreign_draft_write_metadata(const struct foreign_draft *draft, const struct buf *properties,
                                     struct str *out_location)
 {
     const struct table *table = &draft->table;

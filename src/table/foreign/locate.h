@@ -9,7 +9,7 @@
  * cache lacks its hashes. The hashes of a delete manifest stand for the data files that lose rows.
  */
 #include "base/id_set.h"
-#include "table/delta/paths.h"
+#include "table/foreign/keys.h"
 
 /* `files` is a set by foreign_key_id. On entry, `may_have` says for each manifest whether to search
  * it. On return, it is false for each manifest that has none of the files. Hashes can collide, so

@@ -2,17 +2,15 @@
 /*
  * snapshot.c - builds a new Iceberg snapshot, and stores its manifests as they fill.
  */
-#include "table/delta/to_iceberg/snapshot.h"
-
-#include <inttypes.h>
+#include "table/foreign/snapshot.h"
 
 enum { MANIFEST_TARGET_BYTES = 8 << 20 };
 
-status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft *draft)
+status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct foreign_draft *draft)
 {
     struct foreign_store *store = draft->store;
     const struct json *parent = table_current_json(&draft->table);
-    int64_t at_ms = draft->state.timestamp_ms > 0 ? draft->state.timestamp_ms : INT64_MAX;
+    int64_t at_ms = draft->timestamp_ms > 0 ? draft->timestamp_ms : INT64_MAX;
     /* DuckDB finds the current snapshot by its time. */
     at_ms = i64_max(i64_min(at_ms, store->now_ms), json_i64_or(parent, "timestamp-ms", 0) + 1);
     const struct snapshot_base base = {.metadata = &draft->table,
@@ -123,7 +121,7 @@ void foreign_snapshot_remove_all(struct foreign_snapshot *snapshot)
 static status make_current(struct foreign_snapshot *snapshot, struct str text)
 {
     static const char *const replaced[] = {"snapshot-id", "type", NULL};
-    struct delta_draft *draft = snapshot->draft;
+    struct foreign_draft *draft = snapshot->draft;
     struct table *table = &draft->table;
     struct table_snapshot *current = ARENA_NEW(draft->arena, struct table_snapshot);
     struct json_writer w;
@@ -146,24 +144,19 @@ static status make_current(struct foreign_snapshot *snapshot, struct str text)
     jw_put_i64(&w, "snapshot-id", current->id);
     (void)jw_members(&w, json_get(table->refs, "main"), replaced);
     jw_end(&w);
-    return buf_finish(&draft->updates, "the snapshots of a Delta table", draft->diag);
+    return buf_finish(&draft->updates, "the snapshots of a table", draft->diag);
 }
 
 status foreign_snapshot_finish(struct foreign_snapshot *snapshot, const char *operation)
 {
-    struct delta_draft *draft = snapshot->draft;
-    const struct snapshot_property version = {
-        STR(DELTA_SUMMARY_VERSION),
-        arena_printf(&snapshot->arena, "%" PRId64, draft->state.version)};
+    struct foreign_draft *draft = snapshot->draft;
     struct snapshot_made made;
     ASSERT(snapshot->file_count == 0);
-    if (version.value.data == NULL)
-        return NO_MEMORY(draft->diag);
+    ASSERT(draft->source.key.size > 0);
     for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
         TRY(close_manifest(snapshot, &snapshot->open[i]));
-    TRY(snapshot_writer_finish(&snapshot->writer, operation,
-                               draft->foreign.key.size > 0 ? &draft->foreign : &version, 1,
-                               draft->diag, &made));
+    TRY(snapshot_writer_finish(&snapshot->writer, operation, &draft->source, 1, draft->diag,
+                               &made));
     ASSERT(made.file_count == 1); /* the list */
     TRY(foreign_put(draft->store, made.files[0].location, made.files[0].bytes, draft->diag));
     return make_current(snapshot, made.json);

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * new_files.c - the files of add actions as manifest entries.
+ * new_files.c - the added files of a snapshot as manifest entries.
  *
  * Bounds come from the footers, never from the log: there, times are cut to milliseconds and texts
  * to a prefix, so an upper bound may lie below a value. A vector becomes a vector in format
  * version 3, and a file of position deletes in version 2.
  */
-#include "table/delta/to_iceberg/foreign.h"
-#include "table/delta/values.h"
-#include "table/delta/vector.h"
+#include "table/foreign/snapshot.h"
 #include "table/iceberg/moved_deletes.h"
 #include "table/parquet/position_file.h"
 
@@ -17,12 +15,12 @@ enum { KEPT_BYTES = 128 << 10 };
 static status read_one(void *context, size_t index, struct diag *diag)
 {
     struct foreign_snapshot *snapshot = context;
-    struct delta_draft *draft = snapshot->draft;
+    struct foreign_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[index];
     struct foreign_footer footer = {one->file.path, (uint64_t)one->file.size_bytes,
                                     draft->is_checked, one->has_old_times, one->file.partition};
     if (one->vector != NULL)
-        TRY(delta_vector_read(draft->store, one->vector, diag, &one->deleted));
+        TRY(snapshot->read_vector(draft->store, one->vector, diag, &one->deleted));
     if (one->is_known)
         return OK;
     TRY(foreign_footer_read(draft->store, &draft->columns, &footer, &one->arena, diag));
@@ -41,7 +39,7 @@ static status put_added(struct foreign_snapshot *snapshot, const struct data_fil
 
 static status put_positions(struct foreign_snapshot *snapshot, struct new_file *one)
 {
-    struct delta_draft *draft = snapshot->draft;
+    struct foreign_draft *draft = snapshot->draft;
     struct data_metric paths = {DATA_FILE_PATH_ID, -1, -1, -1, -1, one->file.path, one->file.path};
     struct data_file deletes = {
         .content = MANIFEST_FILE_POSITION_DELETES,
@@ -90,7 +88,7 @@ static status store_one(void *context, size_t index, struct diag *diag)
 
 status foreign_snapshot_flush(struct foreign_snapshot *snapshot)
 {
-    struct delta_draft *draft = snapshot->draft;
+    struct foreign_draft *draft = snapshot->draft;
     struct foreign_store *store = draft->store;
     struct delete_files vectors = {.store = store};
     size_t count = snapshot->file_count;
@@ -116,21 +114,18 @@ status foreign_snapshot_flush(struct foreign_snapshot *snapshot)
     }
     TRY(store->each(store, vectors.count, store_one, &vectors, draft->diag));
     snapshot->files_done += count;
-    return store->progress == NULL
-               ? OK
-               : store->progress(store, draft->state.version, snapshot->files_done, draft->diag);
+    return store->progress == NULL ? OK : store->progress(store, snapshot->files_done, draft->diag);
 }
 
 /* Begins the next file of the batch. */
 static status describe(struct foreign_snapshot *snapshot, struct str key, int64_t size_bytes,
                        const struct json *values)
 {
-    struct delta_draft *draft = snapshot->draft;
+    struct foreign_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[snapshot->file_count];
     struct data_file *file = &one->file;
     arena_rewind(&one->arena, KEPT_BYTES);
     positions_init(&one->deleted, &one->arena);
-    one->is_known = one->has_old_times = false;
     one->vector = NULL;
     if (!foreign_key_is_inside(key))
         return FAIL(draft->diag, ILLEGAL_ARGUMENT,
@@ -167,15 +162,16 @@ static bool is_in_partition(const struct data_file *file, const struct data_file
     return true;
 }
 
-status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
-                          const struct data_file *known)
+status foreign_snapshot_add(struct foreign_snapshot *snapshot, const struct foreign_file *add)
 {
-    struct delta_draft *draft = snapshot->draft;
+    const struct data_file *known = add->known;
+    struct foreign_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[snapshot->file_count];
-    TRY(describe(snapshot, add->key, json_i64_or(add->body, "size", 0),
-                 json_get(add->body, "partitionValues")));
+    ASSERT(snapshot->file_count < FOREIGN_BATCH);
+    ASSERT(add->vector == NULL || snapshot->read_vector != NULL);
+    TRY(describe(snapshot, add->key, add->size_bytes, add->values));
     one->is_known = known != NULL;
-    one->has_old_times = delta_stats_have_old_times(json_text(add->body, "stats"));
+    one->has_old_times = add->has_old_times;
     if (known != NULL && !is_in_partition(known, &one->file))
         return FAIL(draft->diag, UNPROCESSABLE,
                     "the commit moves the file %.*s to another partition",
@@ -189,12 +185,5 @@ status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_
         one->file = *known;
     if (add->vector != NULL)
         TRY(json_copy(&one->arena, add->vector, draft->diag, &one->vector));
-    return ++snapshot->file_count == FOREIGN_BATCH ? foreign_snapshot_flush(snapshot) : OK;
-}
-
-status foreign_add(struct foreign_snapshot *snapshot, struct str key, uint64_t size_bytes,
-                   const struct json *values)
-{
-    TRY(describe(snapshot, key, (int64_t)size_bytes, values));
     return ++snapshot->file_count == FOREIGN_BATCH ? foreign_snapshot_flush(snapshot) : OK;
 }

@@ -3,7 +3,7 @@
 /*
  * footers.h - checks by its footer that both formats read the same values from a data file.
  */
-#include "table/delta/columns.h"
+#include "table/foreign/columns.h"
 
 /* So many footers are read side by side. */
 enum { FOREIGN_BATCH = 64 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * old_files.c - carries manifests into a new snapshot, without what a Delta commit removes.
+ * old_files.c - carries manifests into a new snapshot, without what a commit removes.
  *
  * O1  A Delta vector has all deleted rows of its file. So it replaces all Iceberg deletes of it.
  * O2  A file of position deletes for several data files cannot be dropped. While the table has
@@ -9,9 +9,9 @@
  * O4  DuckDB applies position deletes whatever their sequence number. So if a commit brings back
  *     rows that a remaining delete file names, as RESTORE may, no manifest is carried.
  */
-#include "table/delta/to_iceberg/old_files.h"
+#include "table/foreign/old_files.h"
 
-#include "table/delta/locate.h"
+#include "table/foreign/locate.h"
 
 enum { SMALL_BYTES = 128 << 10, SMALL_COUNT_MAX = 100, KEPT_BYTES = 1 << 16 };
 

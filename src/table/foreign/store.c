@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * store.c - helps to find and read a Delta table's files, and to name them in errors.
+ * store.c - helps to find and read a table's files, and to name them in errors.
  */
-#include "table/delta/store.h"
+#include "table/foreign/store.h"
 
 status foreign_exists(struct foreign_store *store, struct str location, struct diag *diag,
                       bool *out)

@@ -5,7 +5,7 @@
  * Iceberg's readers use the name mapping only for a file without any id. Delta's use ids only in
  * the mode `id`, and DuckDB not even then.
  */
-#include "table/delta/footers.h"
+#include "table/foreign/footers.h"
 
 #include "table/parquet/format.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * entries.h - the live entries of an Iceberg manifest, each with its key (paths.h).
+ * entries.h - the live entries of an Iceberg manifest, each with its key (keys.h).
  */
-#include "table/delta/paths.h"
+#include "table/foreign/keys.h"
 
 /* The entry and the key are borrowed during the call. */
 typedef status foreign_take_file(void *context, const struct data_entry *entry, struct str key);

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * partition_values.c - parses partition values, which Delta and Hive keep as text.
+ */
+#include "table/foreign/columns.h"
+
+#include <stdlib.h>
+
+enum { MICROS = 1000000, NUMBER_BYTES_MAX = 400 };
+
+/* Java writes small decimals with an exponent, as "1E-7". */
+static bool parse_decimal(struct str text, struct lake_type type, lake_i128 *out)
+{
+    const lake_i128 limit =
+        (lake_i128)INT64_C(1000000000000000000) * UINT64_C(10000000000000000000);
+    ptrdiff_t letter = (ptrdiff_t)i64_max(str_find(text, 'E'), str_find(text, 'e'));
+    int64_t shift = 0;
+    lake_i128 value = 0;
+    bool is_negative = str_starts(text, STR("-")), has_dot = false;
+    if (letter >= 0) {
+        struct str exponent = str_from_pos(text, (size_t)letter + 1);
+        if (!str_to_i64(str_from_pos(exponent, str_starts(exponent, STR("+"))), &shift) ||
+            shift < -NUMBER_BYTES_MAX || shift > NUMBER_BYTES_MAX)
+            return false;
+        text.size = (size_t)letter;
+    }
+    shift += type.scale;
+    for (size_t i = is_negative; i < text.size; i++) {
+        if (text.data[i] == '.' && !has_dot) {
+            has_dot = true;
+            continue;
+        }
+        if (text.data[i] < '0' || text.data[i] > '9' || value >= limit)
+            return false;
+        value = value * 10 + (text.data[i] - '0');
+        shift -= has_dot;
+    }
+    for (; shift > 0 && value < limit; shift--)
+        value *= 10;
+    for (; shift < 0 && value % 10 == 0; shift++)
+        value /= 10;
+    *out = is_negative ? -value : value;
+    return shift == 0 && text.size > is_negative;
+}
+
+/* `text` ends with NUL. */
+static bool parse_value(struct lake_type type, struct str text, unsigned char bytes[16],
+                        struct avro_datum *out)
+{
+    char *end = NULL;
+    lake_i128 decimal = 0;
+    out->kind = AVRO_DATUM_I64;
+    switch ((int)type.kind) {
+    case SCHEMA_BOOLEAN:
+        out->i64 = str_eq_nocase(text, STR("true"));
+        return out->i64 != 0 || str_eq_nocase(text, STR("false"));
+    case SCHEMA_INT:
+    case SCHEMA_LONG: return str_to_i64(text, &out->i64);
+    case SCHEMA_DATE: return lake_date_parse(text, &out->i64);
+    case SCHEMA_TIMESTAMP:
+    case SCHEMA_TIMESTAMPTZ: return lake_timestamp_parse(text, MICROS, true, &out->i64);
+    case SCHEMA_FLOAT:
+    case SCHEMA_DOUBLE:
+        out->kind = AVRO_DATUM_F64;
+        out->f64 =
+            type.kind == SCHEMA_FLOAT ? (double)strtof(text.data, &end) : strtod(text.data, &end);
+        return end == text.data + text.size;
+    case SCHEMA_DECIMAL:
+        if (!parse_decimal(text, type, &decimal))
+            return false;
+        text = (struct str){(const char *)bytes, lake_decimal_bytes(decimal, bytes)};
+        out->is_fixed = true;
+        break;
+    default: break;
+    }
+    out->kind = AVRO_DATUM_BYTES;
+    out->bytes = text;
+    return true;
+}
+
+static const struct json *value_of(const struct json *values, struct str name)
+{
+    const struct json *value = json_get_str(values, name), *other;
+    struct str key;
+    for (struct json_iter iter = json_iter(values);
+         value == NULL && json_next(&iter, &key, &other);)
+        value = str_eq_nocase(key, name) ? other : NULL;
+    return value;
+}
+
+status foreign_partition_read(const struct foreign_columns *columns, const struct json *values,
+                              struct arena *arena, struct diag *diag, struct avro_datum *out)
+{
+    for (size_t i = 0; i < columns->partition_count; i++) {
+        const struct foreign_column *column = columns->partitions[i];
+        const struct json *value = value_of(values, column->physical);
+        struct lake_value checked;
+        struct str text = STR("");
+        out[i] = (struct avro_datum){.kind = AVRO_DATUM_NULL};
+        if (json_is_null(value) || (json_as_str(value, &text) && text.size == 0))
+            continue;
+        unsigned char *bytes = arena_alloc(arena, 16);
+        text = arena_copy(arena, text);
+        if (bytes == NULL || text.data == NULL)
+            return NO_MEMORY(diag);
+        if (text.size == 0 || !parse_value(column->type, text, bytes, &out[i]) ||
+            !lake_value_from_datum(column->type, &out[i], &checked))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "the partition value \"%.*s\" does not fit the column %.*s",
+                        STR_ARG(str_cut(text, 100)), STR_ARG(str_cut(column->name, 100)));
+    }
+    return OK;
+}

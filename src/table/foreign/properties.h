@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * properties.h - the Iceberg properties that tables from all other formats have.
+ */
+#define FOREIGN_NAME_MAPPING "schema.name-mapping.default"
+/* The format from which a table was adopted: "hive" or "hudi". */
+#define FOREIGN_ADOPTED "adopted-from"
+/* tarn sets it together with gc.enabled=false when it begins to follow a Delta or Hudi table.
+ * Without it, that value is a user's choice (state/catalog/table/table_protection.c). */
+#define GC_UNTIL_ADOPTED "gc.disabled-until-adopted"
