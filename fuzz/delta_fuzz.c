@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct str input = {(const char *)data, size};
     struct memory_store store;
-    struct delta_imported imported;
+    struct str imported;
     struct delta_tidied tidied;
     struct diag diag = {0};
     struct arena arena;
@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else if (size > 0) {
         put_commits(&store.base, input, &arena);
     }
-    expect_refusal(delta_import(&store.base, &arena, &diag, &imported), &diag);
+    expect_refusal(delta_format.import(&store.base, NULL, &arena, &diag, &imported), &diag);
     diag_reset(&diag);
     expect_refusal(delta_tidy(&store.base, &arena, &diag, &tidied), &diag);
     arena_deinit(&arena);

@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct memory_store store;
     struct diag diag = {0};
     struct arena arena;
-    bool is_behind = false;
+    struct format_look look = {.state = input};
 
     memory_store_init(&store, 1);
     arena_init(&arena, allocator_heap(), 256 << 20);
@@ -36,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         &arena);
     status result = hudi_import(&store.base, size % 2 == 0, &arena, &diag, &text);
     ASSERT(is_ok(result) || (diag.count > 0 && result.code != STATUS_INTERNAL));
-    (void)is_ok(hudi_is_behind(&store.base, input, &arena, &diag, &is_behind, &(uint64_t){0}));
+    (void)is_ok(hudi_format.is_behind(&store.base, &look, &arena, &diag));
     arena_deinit(&arena);
     memory_store_deinit(&store);
     return 0;

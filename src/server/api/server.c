@@ -22,7 +22,7 @@
 #include "server/api/rest/vend.h"
 #include "server/api/server_internal.h"
 #include "server/api/unity/stagings.h"
-#include "server/background/delta/watch.h"
+#include "server/background/foreign/watch.h"
 #include "server/background/maintenance.h"
 #include "server/background/meter/meter.h"
 #include "server/background/removal/drop_queue.h"

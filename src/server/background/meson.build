@@ -1,6 +1,6 @@
 background_lib = static_library('background',
   'compaction_worth.c', 'damage.c', 'loop.c', 'maintenance.c', 'stores.c',
-  'delta/files.c', 'delta/tasks.c', 'delta/watch.c',
+  'foreign/files.c', 'foreign/tasks.c', 'foreign/watch.c',
   'meter/difference.c', 'meter/file_set.c', 'meter/listing.c', 'meter/loads.c', 'meter/meter.c',
   'meter/pass.c', 'meter/table_group.c', 'meter/task.c',
   'publish/body_cache.c', 'publish/document.c', 'publish/publish_traces.c', 'publish/publisher.c',

@@ -262,23 +262,22 @@ static void write_properties(struct hive_value table, struct buf *out)
     }
 }
 
-status hive_adopt(struct foreign_store *store, struct hive_value table,
-                  const struct hive_adopted_partition *partitions, size_t count,
-                  struct arena *arena, struct diag *diag, struct str *out_location)
+static status import(struct foreign_store *store, const void *entry, struct arena *arena,
+                     struct diag *diag, struct str *out_location)
 {
+    const struct hive_adoption *adoption = entry;
+    const struct hive_value table = adoption->table;
+    const struct hive_adopted_partition *partitions = (const void *)adoption->partitions.data;
+    size_t count = BUF_COUNT(adoption->partitions, struct hive_adopted_partition);
     struct foreign_draft draft = {store, arena, diag,
                                   .source = {STR(FOREIGN_ADOPTED), STR("hive")}};
     const struct hive_adopted_partition whole = {STR(""), store->location};
-    struct delta_imported imported;
     struct buf properties;
 
     if (is_hudi(table))
         return hudi_import(store, true, arena, diag, out_location);
-    if (has_provider(table, "delta")) {
-        TRY(delta_import(store, arena, diag, &imported));
-        *out_location = imported.metadata_location;
-        return OK;
-    }
+    if (has_provider(table, "delta"))
+        return delta_format.import(store, NULL, arena, diag, out_location);
     TRY(check_table(table, diag));
     TRY(foreign_draft_create(&draft, STR(""), 2));
     TRY(define(&draft, table));
@@ -288,3 +287,5 @@ status hive_adopt(struct foreign_store *store, struct hive_value table,
     write_properties(table, &properties);
     return foreign_draft_write_metadata(&draft, &properties, out_location);
 }
+
+const struct format_ops hive_format = {.refusal = "Cannot adopt the Hive table", .import = import};

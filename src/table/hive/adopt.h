@@ -3,7 +3,7 @@
 /*
  * adopt.h - a Hive table as an Iceberg table with the same files.
  */
-#include "table/foreign/store.h"
+#include "table/foreign/format.h"
 #include "table/hive/structs.h"
 
 /* In place of a metadata file, in a request that registers a table under a Hive table's name. */
@@ -21,8 +21,10 @@ bool hive_is_plain(struct hive_value table);
  * empty. */
 status hive_check_parquet(struct hive_value storage, struct str name, struct diag *diag);
 
-/* Writes the metadata file of a table to register. A Delta table then follows its log. The store
- * has the location of hive_data_location. ILLEGAL_ARGUMENT: Iceberg would misread the table. */
-status hive_adopt(struct foreign_store *store, struct hive_value table,
-                  const struct hive_adopted_partition *partitions, size_t count,
-                  struct arena *arena, struct diag *diag, struct str *out_location);
+/* The `entry` of an import. The store has the location of hive_data_location. */
+struct hive_adoption {
+    struct hive_value table;
+    struct buf partitions; /* of struct hive_adopted_partition */
+};
+/* An import adopts the table. But if the entry stands for a Delta table, it follows that log. */
+extern const struct format_ops hive_format;

@@ -87,17 +87,17 @@ static status write_state(const struct follower *self, struct str *out)
     return buf_finish(&text, "the commits of a Hudi table", self->draft.diag);
 }
 
-status hudi_is_behind(struct foreign_store *store, struct str state, struct arena *arena,
-                      struct diag *diag, bool *out, uint64_t *out_mark)
+static status is_behind(struct foreign_store *store, struct format_look *look, struct arena *arena,
+                        struct diag *diag)
 {
     struct follower self = {{store, arena, diag}};
 
     TRY(read_timeline(&self, false));
-    compare(&self, state);
-    *out = self.is_lost || self.next != NULL;
-    *out_mark = 0;
+    compare(&self, look->state);
+    look->is_behind = self.is_lost || self.next != NULL;
+    look->mark = 0;
     for (size_t i = 0; i < self.timeline.commit_count; i++)
-        *out_mark += str_hash(self.timeline.commits[i].begin);
+        look->mark += str_hash(self.timeline.commits[i].begin);
     return OK;
 }
 
@@ -297,19 +297,24 @@ static status catch_up(struct follower *self, const struct table *table, bool ad
     return rebuild(self);
 }
 
-status hudi_follow(struct foreign_store *store, const struct table *table, bool adopts,
-                   struct arena *arena, struct diag *diag, struct hudi_followed *out)
+static status advance(struct foreign_store *store, const struct table *table, bool adopts,
+                      struct arena *arena, struct diag *diag, struct format_step *out)
 {
     struct follower self = {{store, arena, diag}};
     struct buf *updates = &self.draft.own_updates;
     struct str state = table_property(table, HUDI_FOLLOWED);
+    struct buf result;
 
     TRY(read_timeline(&self, adopts));
     compare(&self, state);
     TRY(catch_up(&self, table, adopts));
     TRY(write_state(&self, &state));
-    *out = (struct hudi_followed){STR(""), str_from_pos(state, (size_t)(str_rfind(state, ',') + 1)),
-                                  self.missing_count > 0};
+    buf_init(&result, arena, STATE_BYTES_MAX);
+    buf_str(&result, STR("{\"instant\":"));
+    json_write_string(&result, str_from_pos(state, (size_t)(str_rfind(state, ',') + 1)));
+    buf_byte(&result, '}');
+    TRY(buf_finish(&result, "the result of a task", diag));
+    *out = (struct format_step){STR(""), buf_view(&result), self.missing_count > 0};
     if (adopts) {
         foreign_update_property(FOREIGN_ADOPTED, STR("hudi"), updates);
         buf_str(updates,
@@ -348,3 +353,32 @@ status hudi_import(struct foreign_store *store, bool adopts, struct arena *arena
     }
     return foreign_draft_write_metadata(&self.draft, &properties, out_location);
 }
+
+static status import(struct foreign_store *store, const void *entry, struct arena *arena,
+                     struct diag *diag, struct str *out_location)
+{
+    ASSERT(entry == NULL);
+    return hudi_import(store, false, arena, diag, out_location);
+}
+
+static status follow(struct foreign_store *store, const struct table *table, struct arena *arena,
+                     struct diag *diag, struct format_step *out)
+{
+    return advance(store, table, false, arena, diag, out);
+}
+
+static status adopt(struct foreign_store *store, const struct table *table, struct arena *arena,
+                    struct diag *diag, struct format_step *out)
+{
+    return advance(store, table, true, arena, diag, out);
+}
+
+/* The usual failure is a log file, and Hudi's next compaction ends it. */
+const struct format_ops hudi_format = {.refusal = "Cannot show the Hudi table as Iceberg",
+                                       .import = import,
+                                       .log_folder = HUDI_FOLDER,
+                                       .state_property = HUDI_FOLLOWED,
+                                       .is_mended_by_commits = true,
+                                       .is_behind = is_behind,
+                                       .follow = follow,
+                                       .adopt = adopt};

@@ -9,6 +9,7 @@
 struct adoption {
     struct catalog_context context;
     struct call_import import;
+    struct hive_adoption entry;
     struct buf text;
     bool is_sparks; /* Spark reads all its partitions in the table's format */
 };
@@ -30,7 +31,7 @@ static status take_partition(void *context, const struct catalog_hive_partition 
                                                arena_copy(arena, buf_view(&self->text))};
     if (one.name.data == NULL || one.location.data == NULL)
         return NO_MEMORY(self->context.diag);
-    buf_append(&self->import.partitions, &one, sizeof(one));
+    buf_append(&self->entry.partitions, &one, sizeof(one));
     return buf_finish(&self->text, "a partition", self->context.diag);
 }
 
@@ -59,24 +60,25 @@ static status read_table(struct adoption *self, struct api_call *call, struct ca
         return FAIL(context->diag, ALREADY_EXISTS, "A Hive table has the name: set \"overwrite\"");
     *hive = (struct catalog_hive){CATALOG_HIVE_ADOPTION, table.id};
     TRY(catalog_hive_version(context, &table, &hive->seen_version));
-    self->import.table = hive_struct_of(arena_copy(context->arena, table.table.bytes));
-    if (self->import.table.bytes.data == NULL)
+    self->entry.table = hive_struct_of(arena_copy(context->arena, table.table.bytes));
+    if (self->entry.table.bytes.data == NULL)
         return NO_MEMORY(context->diag);
-    self->import.folder = hive_data_location(self->import.table);
+    self->import.folder = hive_data_location(self->entry.table);
     /* A Hudi table must not get its fence for a request that will be refused. */
     TRY(catalog_hive_check_alone(context, &warehouse, table.id, self->import.folder));
     self->is_sparks = hive_parameter(table.table, "spark.sql.sources.provider").size > 0;
     hive_filter_init(&all, hive_field(table.table, TABLE_KEYS, HIVE_LIST));
     if (hive_is_plain(table.table))
         TRY(catalog_hive_scan(context, &table, &all, take_partition, self));
-    return buf_finish(&self->import.partitions, "the partitions of a table", context->diag);
+    return buf_finish(&self->entry.partitions, "the partitions of a table", context->diag);
 }
 
 status call__adopt_hive(struct api_call *call)
 {
     struct catalog_hive *hive = ARENA_NEW(call->exchange->arena, struct catalog_hive);
     struct arena arena;
-    struct adoption self = {{.arena = &arena, .diag = &call->diag}, {IMPORT_OF_HIVE}};
+    struct adoption self = {{.arena = &arena, .diag = &call->diag},
+                            {&hive_format, .entry = &self.entry}};
     struct kv_snapshot *snapshot;
 
     if (hive == NULL)
@@ -84,7 +86,7 @@ status call__adopt_hive(struct api_call *call)
     TRY(node_read(call->api->node, &call->diag, &snapshot));
     arena_init(&arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
     buf_init(&self.text, &arena, SIZE_MAX);
-    buf_init(&self.import.partitions, &arena, SIZE_MAX);
+    buf_init(&self.entry.partitions, &arena, SIZE_MAX);
     self.context.view = &snapshot->reader;
     status result = read_table(&self, call, hive);
     kv_snapshot_close(snapshot);

@@ -151,10 +151,9 @@ status call__prepare_delta(struct api_call *call);
 /* delta.c: writes Iceberg's metadata for a table of another format in the folder, and names that
  * file in the body. */
 struct call_import {
-    enum { IMPORT_OF_DELTA, IMPORT_OF_HUDI, IMPORT_OF_HIVE } format;
+    const struct format_ops *format;
     struct str folder;
-    struct hive_value table; /* of Hive */
-    struct buf partitions;   /* of struct hive_adopted_partition */
+    const void *entry; /* for format->import */
 };
 status call__import(struct api_call *call, const struct call_import *import);
 /* adopt.c: the same for the Hive table whose name the request registers. */

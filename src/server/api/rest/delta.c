@@ -4,9 +4,7 @@
  * and those of a table of another format that is registered. Pool thread.
  */
 #include "server/api/rest/call.h"
-#include "server/background/delta/files.h"
-#include "table/delta/to_iceberg/follow.h"
-#include "table/hudi/follow.h"
+#include "server/background/foreign/files.h"
 
 enum { TRIES_MAX = 30, PATIENCE_S = 60 };
 
@@ -127,23 +125,6 @@ status call__prepare_delta(struct api_call *call)
 
 /* --- a table that is registered --- */
 
-static status write_metadata(struct work *work, struct str *out_location)
-{
-    const struct call_import *import = work->import;
-    struct foreign_store *store = &work->files.all.base;
-    struct delta_imported imported;
-
-    if (import->format == IMPORT_OF_HUDI)
-        return hudi_import(store, false, &work->arena, &work->diag, out_location);
-    if (import->format == IMPORT_OF_HIVE)
-        return hive_adopt(store, import->table, (const void *)import->partitions.data,
-                          import->partitions.size / sizeof(struct hive_adopted_partition),
-                          &work->arena, &work->diag, out_location);
-    TRY(delta_import(store, &work->arena, &work->diag, &imported));
-    *out_location = imported.metadata_location;
-    return OK;
-}
-
 static status name_metadata(struct work *work)
 {
     static const char *const replaced[] = {"metadata-location", NULL};
@@ -152,7 +133,8 @@ static status name_metadata(struct work *work)
     struct json_writer w;
     struct buf body;
 
-    TRY(write_metadata(work, &location));
+    TRY(work->import->format->import(&work->files.all.base, work->import->entry, &work->arena,
+                                     &work->diag, &location));
     buf_init(&body, call->exchange->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
@@ -164,10 +146,6 @@ static status name_metadata(struct work *work)
 
 status call__import(struct api_call *call, const struct call_import *import)
 {
-    static const char *const refusals[] = {"Cannot show the Delta table as Iceberg",
-                                           "Cannot show the Hudi table as Iceberg",
-                                           "Cannot adopt the Hive table"};
-
     return run((struct work){.call = call, .import = import}, import->folder, name_metadata,
-               refusals[import->format]);
+               import->format->refusal);
 }

@@ -11,7 +11,6 @@
 #include "server/background/removal/journal.h"
 #include "state/catalog/lookup.h"
 #include "state/kv/cluster_version.h"
-#include "table/hudi/timeline.h"
 
 /* Twice the size of a log entry. A larger file could not be registered. */
 enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
@@ -67,7 +66,8 @@ static status read_file(struct api_call *call, struct kv_reader *view, struct st
 }
 
 /* An import writes files, so it is not begun for a request that will be refused. */
-static status may_import(struct api_call *call, struct kv_reader *view, bool is_hudi, bool *out)
+static status may_import(struct api_call *call, struct kv_reader *view,
+                         const struct followed_format *format, bool *out)
 {
     struct catalog_context context = {
         .view = view, .arena = call->exchange->arena, .diag = &call->diag};
@@ -82,22 +82,19 @@ static status may_import(struct api_call *call, struct kv_reader *view, bool is_
                               &call->diag, &warehouse));
     TRY(catalog_lookup(&context, warehouse.id, CATALOG_OBJECT_TABLE, &ident, ids, &count));
     *out = count == ident.level_count || (count > ident.level_count && overwrites);
-    return is_hudi
-               ? cluster_version_need(view, CLUSTER_VERSION_0_3_5, "a Hudi table", &call->diag)
-               : cluster_version_need(view, CLUSTER_VERSION_0_3_4, "a Delta table", &call->diag);
+    return cluster_version_need(view, format->cluster_version, format->table_noun, &call->diag);
 }
 
 /* The folders _delta_log and .hoodie stand for the table around them. */
-static status import_log(struct api_call *call, struct str *location)
+static status import_log(struct api_call *call, const struct followed_format *format,
+                         struct str folder, struct str *location)
 {
-    bool is_hudi = str_ends(*location, STR("/" HUDI_FOLDER));
-    const struct call_import import = {is_hudi ? IMPORT_OF_HUDI : IMPORT_OF_DELTA,
-                                       str_slice(*location, 0, (size_t)str_rfind(*location, '/'))};
+    const struct call_import import = {format->ops, folder};
     struct kv_snapshot *snapshot;
     bool may = false;
 
     TRY(node_read(call->api->node, &call->diag, &snapshot));
-    status result = may_import(call, &snapshot->reader, is_hudi, &may);
+    status result = may_import(call, &snapshot->reader, format, &may);
     kv_snapshot_close(snapshot);
     TRY(result);
     if (may)
@@ -113,14 +110,13 @@ status call__read_metadata_file(struct api_call *call)
     TRY(json_need_str(call->request.body, "metadata-location", "register request", &call->diag,
                       &location));
     bool is_table = call->request.op == CATALOG_TABLE_REGISTER;
-    location.size -=
-        str_ends(location, STR("/" DELTA_LOG "/")) || str_ends(location, STR("/" HUDI_FOLDER "/"));
+    struct str folder = STR("");
+    const struct followed_format *format = followed_format_detect(location, &folder);
     if (is_table && str_is(location, HIVE_ADOPTED_FILE)) {
         TRY(call__adopt_hive(call));
         location = json_text(call->request.body, "metadata-location");
-    } else if (is_table && (str_ends(location, STR("/" DELTA_LOG)) ||
-                            str_ends(location, STR("/" HUDI_FOLDER)))) {
-        TRY(import_log(call, &location));
+    } else if (is_table && format != NULL) {
+        TRY(import_log(call, format, folder, &location));
         if (location.size == 0) /* the evaluation says why */
             return OK;
     }

@@ -45,10 +45,10 @@ struct catalog_work {
     struct orphan_rules rules;
     struct policy_queue queue;
     struct orphan_report report;
-    struct str after;         /* where the next part of the warehouse begins; empty: at the end */
-    uint64_t freed_bytes;     /* by the dry run of an expiry */
-    struct str result;        /* made by `act`; of an expiry: why its bytes are not known */
-    struct delta_task *delta; /* delta/tasks.c */
+    struct str after;     /* where the next part of the warehouse begins; empty: at the end */
+    uint64_t freed_bytes; /* by the dry run of an expiry */
+    struct str result;    /* made by `act`; of an expiry: why its bytes are not known */
+    struct foreign_task *foreign; /* foreign/tasks.c */
 };
 
 struct catalog_work_kind {

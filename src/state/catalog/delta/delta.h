@@ -9,12 +9,11 @@
  * evaluated again. A step counts only for exactly the state from which it was made.
  */
 #include "state/catalog/catalog.h"
+#include "state/catalog/followed/formats.h"
 #include "table/delta/from_iceberg/prepare.h"
 
 /* Kinds of tasks of the queue "catalog". */
-#define CATALOG_DELTA_FOLLOW "follow-delta-log"
 #define CATALOG_DELTA_TIDY "tidy-delta-log"
-#define CATALOG_HUDI_FOLLOW "follow-hudi-timeline"
 #define CATALOG_HUDI_ADOPT "adopt-hudi-table"
 
 struct catalog_delta_step {
@@ -76,7 +75,8 @@ struct catalog_delta_log {
     struct delta_state state;             /* version -1: the table has no log */
     struct catalog_delta_commit *commits; /* that may not be published yet, ascending */
     size_t commit_count;
-    struct str hudi_state; /* of a table that follows a Hudi timeline instead; else empty */
+    const struct followed_format *followed; /* NULL: the table follows no log */
+    struct str followed_state;              /* the value of that format's `state_property` */
 };
 
 /* In the context's arena. NO_SUCH_TABLE. */

@@ -33,7 +33,7 @@ bool delta__is_news(const struct table_edit *edit);
 status delta__check_leaving(struct catalog_context *context, const struct catalog__place *place,
                             uint64_t id, bool *in_purges);
 
-/* --- hudi_rules.c --- */
+/* --- followed/hudi_rules.c --- */
 
 /* After the updates of any edit. ILLEGAL_ARGUMENT. */
 status delta__check_hudi(struct table_edit *edit);

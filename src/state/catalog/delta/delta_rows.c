@@ -9,7 +9,6 @@
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/scan_rows.h"
-#include "table/hudi/follow.h"
 
 #include <inttypes.h>
 
@@ -53,10 +52,11 @@ status delta__read_log(struct catalog_context *context, uint32_t warehouse, uint
                                       .updated_ms = header->last_updated_ms,
                                       .snapshot_id = header->current_snapshot_id};
     TRY(read_state(context, warehouse, table, header, &out->state));
-    if (header->follows_hudi) {
+    if (header->follows_hudi || out->mode == DELTA_BY_PATH) {
         const struct json *properties = NULL;
         TRY(delta__properties(context, warehouse, table, &properties));
-        out->hudi_state = json_text(properties, HUDI_FOLLOWED);
+        out->followed = header->follows_hudi ? &followed_hudi : &followed_delta;
+        out->followed_state = json_text(properties, out->followed->ops->state_property);
     }
     return outbox__delta_commits(context, warehouse, table, &out->commits, &out->commit_count);
 }

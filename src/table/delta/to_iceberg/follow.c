@@ -15,7 +15,7 @@
 
 #include <inttypes.h>
 
-enum { TEXT_BYTES_MAX = 512 << 20 };
+enum { TEXT_BYTES_MAX = 512 << 20, LARGE_COMMIT_BYTES = 256 << 10 };
 
 static status take_info(void *context, const struct delta_action *action, struct diag *diag)
 {
@@ -148,8 +148,8 @@ static status try_next(struct delta_draft *draft, bool *out_is_done, bool *out_i
     return OK;
 }
 
-status delta_follow(struct foreign_store *store, const struct table *table, struct arena *arena,
-                    struct diag *diag, struct str *out_body, int64_t *out_version)
+static status advance(struct foreign_store *store, const struct table *table, struct arena *arena,
+                      struct diag *diag, struct str *out_body, int64_t *out_version)
 {
     struct delta_draft draft = {{store, arena, diag}};
     struct delta_listing listing;
@@ -179,6 +179,53 @@ status delta_follow(struct foreign_store *store, const struct table *table, stru
     }
     *out_version = draft.state.version;
     return write_body(&draft, table, out_body);
+}
+
+static status follow(struct foreign_store *store, const struct table *table, struct arena *arena,
+                     struct diag *diag, struct format_step *out)
+{
+    int64_t version = 0;
+    TRY(advance(store, table, arena, diag, &out->body, &version));
+    TRY(TEXT_PRINTF(arena, out->result, diag, "{\"version\":%" PRId64 "}", version));
+    return foreign_exists(store, delta_log_file(store->location, version + 1, ".json", arena), diag,
+                          &out->has_more);
+}
+
+/* The table's own version must still exist, and be the commit that was read. */
+static status look_back(struct foreign_store *store, const struct delta_state *state,
+                        struct format_look *look, struct arena *arena, struct diag *diag)
+{
+    struct str commit = delta_log_file(store->location, state->version, ".json", arena);
+    uint64_t bytes = 0;
+    bool has_checkpoint = false;
+    if (commit.data == NULL)
+        return NO_MEMORY(diag);
+    if (is_ok(store->size(store, commit, NULL, &bytes)))
+        return bytes > LARGE_COMMIT_BYTES && look->care != FORMAT_ANY_PRICE
+                   ? OK
+                   : delta_follow_is_replaced(store, state, arena, diag, &look->is_behind);
+    TRY(foreign_exists(
+        store, delta_log_file(store->location, state->version, ".checkpoint.parquet", arena), diag,
+        &has_checkpoint));
+    look->is_behind = !has_checkpoint;
+    return OK;
+}
+
+static status is_behind(struct foreign_store *store, struct format_look *look, struct arena *arena,
+                        struct diag *diag)
+{
+    struct delta_state state;
+    const struct json *json;
+    TRY(json_parse_document(arena, look->state, diag, &json));
+    TRY(delta_state_parse(json, arena, diag, &state));
+    look->is_behind = state.must_rebuild;
+    if (!look->is_behind)
+        TRY(foreign_exists(store,
+                           delta_log_file(store->location, state.version + 1, ".json", arena), diag,
+                           &look->is_behind));
+    return look->is_behind || look->care == FORMAT_NEW_COMMITS
+               ? OK
+               : look_back(store, &state, look, arena, diag);
 }
 
 /* --- importing --- */
@@ -273,14 +320,15 @@ static status write_metadata(const struct delta_draft *draft, struct str *out_lo
     return foreign_draft_write_metadata(&draft->base, &own, out_location);
 }
 
-status delta_import(struct foreign_store *store, struct arena *arena, struct diag *diag,
-                    struct delta_imported *out)
+static status import(struct foreign_store *store, const void *entry, struct arena *arena,
+                     struct diag *diag, struct str *out_location)
 {
     struct delta_draft draft = {{store, arena, diag}};
     struct delta_listing listing;
     struct delta_state newest;
     char uuid[UUID_TEXT_SIZE];
     int64_t first = 0, failed = 0, now_ms = store->now_ms;
+    ASSERT(entry == NULL);
     uuid_format(uuid_v4(&store->prng), uuid);
     draft.base.table.uuid = (struct str){uuid, sizeof(uuid)};
     TRY(list_log(store, arena, diag, &listing));
@@ -299,6 +347,12 @@ status delta_import(struct foreign_store *store, struct arena *arena, struct dia
         diag_reset(diag);
         first = draft.base.has_other_ids && failed > first ? failed : listing.newest;
     }
-    *out = (struct delta_imported){.first_version = first, .version = listing.newest};
-    return write_metadata(&draft, &out->metadata_location);
+    return write_metadata(&draft, out_location);
 }
+
+const struct format_ops delta_format = {.refusal = "Cannot show the Delta table as Iceberg",
+                                        .import = import,
+                                        .log_folder = DELTA_LOG,
+                                        .state_property = DELTA_FOLLOWED,
+                                        .is_behind = is_behind,
+                                        .follow = follow};

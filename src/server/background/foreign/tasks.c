@@ -7,26 +7,25 @@
  * the files that are beyond the log's retention.
  */
 #include "base/property.h"
-#include "server/background/delta/files.h"
+#include "server/background/foreign/files.h"
 #include "server/background/scheduler/catalog_work.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 #include "table/delta/tidy.h"
-#include "table/delta/to_iceberg/follow.h"
-#include "table/hudi/follow.h"
 
 #include <inttypes.h>
 
-struct delta_task {
+struct foreign_task {
     struct foreign_table_files files;
     struct catalog_work *work;
     struct catalog_delta_log log;
 
-    struct str metadata, body;
+    struct str metadata; /* empty: there is nothing to follow */
+    format_advance *advance;
+    struct format_step step;
+
     int64_t version;
-    struct str instant;
-    bool has_more;
     struct delta_tidied tidied;
     struct gate_outcome outcome;
 };
@@ -35,8 +34,8 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
 {
     const struct catalog_table_place *place = &work->place;
 
-    TRY(ALLOCATE(work->arena, work->delta, 1, context->diag));
-    work->delta->work = work;
+    TRY(ALLOCATE(work->arena, work->foreign, 1, context->diag));
+    work->foreign->work = work;
     if (property_flag(work->input, "dry-run", false))
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "this task has no dry run");
     (void)json_as_str(json_get(work->input, "warehouse"), &work->warehouse);
@@ -45,25 +44,26 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
     status found = catalog_table_place(context, work->warehouse, &work->ident, &work->place);
     if (found.code == STATUS_NO_SUCH_TABLE && work->task->work.owner.user.size == 0) {
         diag_reset(context->diag); /* it was dropped or renamed, and needs nothing */
-        work->delta->log.state.version = work->delta->version = -1;
+        work->foreign->log.state.version = work->foreign->version = -1;
         return OK;
     }
     TRY(found);
-    TRY(catalog_delta_get(context, place->warehouse.id, place->table.object_id, &work->delta->log));
-    work->delta->version = work->delta->log.state.version;
+    TRY(catalog_delta_get(context, place->warehouse.id, place->table.object_id,
+                          &work->foreign->log));
+    work->foreign->version = work->foreign->log.state.version;
     return OK;
 }
 
 static status go_on(struct foreign_store *self, uint64_t files, struct diag *diag)
 {
-    struct purge_host *host = CONTAINER_OF(self, struct delta_task, files.all.base)->work->host;
+    struct purge_host *host = CONTAINER_OF(self, struct foreign_task, files.all.base)->work->host;
 
     (void)files;
     return host->go_on(host) ? OK : FAIL(diag, CANCELLED, "the task was stopped; it will go on");
 }
 
-static status with_files(struct delta_task *task, status (*act)(struct delta_task *, struct diag *),
-                         struct diag *diag)
+static status with_files(struct foreign_task *task,
+                         status (*act)(struct foreign_task *, struct diag *), struct diag *diag)
 {
     struct catalog_work *work = task->work;
 
@@ -75,35 +75,35 @@ static status with_files(struct delta_task *task, status (*act)(struct delta_tas
     return foreign_files_close(&task->files.all, is_ok(result) ? act(task, diag) : result, diag);
 }
 
-/* --- following --- */
+/* --- following and adopting --- */
 
-static status follow_prepare(struct catalog_work *work, struct catalog_context *context)
+static status prepare_step(struct catalog_work *work, struct catalog_context *context,
+                           const struct followed_format *format)
 {
     TRY(prepare(work, context));
-    /* The commit that has released the table is not in its folder yet. */
-    if (work->delta->log.mode != DELTA_BY_PATH || work->delta->log.commit_count > 0)
+    struct foreign_task *task = work->foreign;
+    task->advance = format->ops->follow;
+    /* The commit that has released a table must be in its folder first. */
+    if (task->log.followed != format || task->log.commit_count > 0)
         return OK;
     return catalog_delta_metadata(context, work->place.warehouse.id, work->place.table.object_id,
-                                  &work->delta->metadata);
+                                  &task->metadata);
 }
 
-static status follow(struct delta_task *task, struct diag *diag)
+static status advance(struct foreign_task *task, struct diag *diag)
 {
-    struct foreign_store *store = &task->files.all.base;
     struct arena *arena = task->work->arena;
     const struct table *table;
     const struct json *json;
 
     TRY(json_parse_document(arena, task->metadata, diag, &json));
     TRY(table_parse(json, arena, diag, &table));
-    TRY(delta_follow(store, table, arena, diag, &task->body, &task->version));
-    return foreign_exists(store, delta_log_file(store->location, task->version + 1, ".json", arena),
-                          diag, &task->has_more);
+    return task->advance(&task->files.all.base, table, arena, diag, &task->step);
 }
 
-static status follow_act(struct catalog_work *work, struct diag *diag)
+static status step_act(struct catalog_work *work, struct diag *diag)
 {
-    return work->delta->metadata.size == 0 ? OK : with_files(work->delta, follow, diag);
+    return work->foreign->metadata.size == 0 ? OK : with_files(work->foreign, advance, diag);
 }
 
 static status commit(struct catalog_work *work, struct catalog_context *context)
@@ -118,97 +118,67 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
     struct catalog_delta_log now;
 
     TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &now));
-    if (now.mode != work->delta->log.mode || now.state.version != work->delta->log.state.version ||
-        !str_eq(now.hudi_state, work->delta->log.hudi_state))
+    if (now.mode != work->foreign->log.mode ||
+        now.state.version != work->foreign->log.state.version ||
+        !str_eq(now.followed_state, work->foreign->log.followed_state))
         return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
-    TRY(json_parse_document(context->arena, work->delta->body, context->diag, &request.body));
+    TRY(json_parse_document(context->arena, work->foreign->step.body, context->diag,
+                            &request.body));
     context->is_maintenance = true;
     status result = catalog_mutate(context, &request, &response);
     context->delta = NULL;
     return result;
 }
 
-static status commit_news(struct catalog_work *work, struct catalog_context *context,
-                          struct jobs_context *jobs)
-{
-    if (work->delta->body.size == 0)
-        return OK;
-    TRY(commit(work, context));
-    return work->delta->has_more ? jobs_again(jobs, work->task->id, work->task->fence) : OK;
-}
-
-static status follow_change(struct catalog_work *work, struct catalog_context *context,
-                            struct jobs_context *jobs, struct buf *out)
-{
-    TRY(commit_news(work, context, jobs));
-    buf_printf(out, "{\"version\":%" PRId64 "}", work->delta->version);
-    return OK;
-}
-
-const struct catalog_work_kind delta_follow_kind = {follow_prepare, follow_act, follow_change};
-
-/* --- following a Hudi timeline --- */
-
-static bool adopts(const struct catalog_work *work)
-{
-    return str_is(work->task->work.kind, CATALOG_HUDI_ADOPT);
-}
-
-static status hudi_prepare(struct catalog_work *work, struct catalog_context *context)
-{
-    TRY(prepare(work, context));
-    /* Hudi's entry would go on showing old rows, and TRUNCATE on it would delete the folder. */
-    if (work->delta->log.hudi_state.size > 0 && adopts(work))
-        TRY(catalog_hive_check_alone(context, &work->place.warehouse, work->place.table.object_id,
-                                     work->delta->log.location));
-    if (work->delta->log.hudi_state.size > 0)
-        return catalog_delta_metadata(context, work->place.warehouse.id,
-                                      work->place.table.object_id, &work->delta->metadata);
-    return adopts(work)
-               ? FAIL(context->diag, ILLEGAL_ARGUMENT, "the table follows no Hudi timeline")
-               : OK;
-}
-
-static status follow_hudi(struct delta_task *task, struct diag *diag)
-{
-    struct arena *arena = task->work->arena;
-    struct hudi_followed followed;
-    const struct table *table;
-    const struct json *json;
-
-    TRY(json_parse_document(arena, task->metadata, diag, &json));
-    TRY(table_parse(json, arena, diag, &table));
-    TRY(hudi_follow(&task->files.all.base, table, adopts(task->work), arena, diag, &followed));
-    task->body = followed.body;
-    task->instant = followed.instant;
-    task->has_more = followed.has_more;
-    return OK;
-}
-
-static status hudi_act(struct catalog_work *work, struct diag *diag)
-{
-    return work->delta->metadata.size == 0 ? OK : with_files(work->delta, follow_hudi, diag);
-}
-
-static status hudi_change(struct catalog_work *work, struct catalog_context *context,
+static status step_change(struct catalog_work *work, struct catalog_context *context,
                           struct jobs_context *jobs, struct buf *out)
 {
-    TRY(commit_news(work, context, jobs));
-    buf_str(out, STR("{\"instant\":"));
-    json_write_string(out, work->delta->instant.size > 0 ? work->delta->instant : STR(""));
-    buf_byte(out, '}');
+    const struct format_step *step = &work->foreign->step;
+
+    if (step->body.size > 0)
+        TRY(commit(work, context));
+    if (step->body.size > 0 && step->has_more)
+        TRY(jobs_again(jobs, work->task->id, work->task->fence));
+    buf_str(out, step->result);
     return OK;
 }
 
-const struct catalog_work_kind hudi_follow_kind = {hudi_prepare, hudi_act, hudi_change};
-const struct catalog_work_kind hudi_adopt_kind = {hudi_prepare, hudi_act, hudi_change};
+/* A Delta log has a version also when the table does not follow it. */
+static status prepare_delta(struct catalog_work *work, struct catalog_context *context)
+{
+    TRY(prepare_step(work, context, &followed_delta));
+    return TEXT_PRINTF(work->arena, work->foreign->step.result, context->diag,
+                       "{\"version\":%" PRId64 "}", work->foreign->version);
+}
+
+static status prepare_hudi(struct catalog_work *work, struct catalog_context *context)
+{
+    TRY(prepare_step(work, context, &followed_hudi));
+    work->foreign->step.result = STR("{\"instant\":\"\"}");
+    return OK;
+}
+
+static status prepare_adoption(struct catalog_work *work, struct catalog_context *context)
+{
+    TRY(prepare_hudi(work, context));
+    if (work->foreign->log.followed != &followed_hudi)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "the table follows no Hudi timeline");
+    work->foreign->advance = followed_hudi.ops->adopt;
+    /* Hudi's entry would go on showing old rows, and TRUNCATE on it would delete the folder. */
+    return catalog_hive_check_alone(context, &work->place.warehouse, work->place.table.object_id,
+                                    work->foreign->log.location);
+}
+
+const struct catalog_work_kind delta_follow_kind = {prepare_delta, step_act, step_change};
+const struct catalog_work_kind hudi_follow_kind = {prepare_hudi, step_act, step_change};
+const struct catalog_work_kind hudi_adopt_kind = {prepare_adoption, step_act, step_change};
 
 /* --- tidying --- */
 
 static status remove_by_gate(struct foreign_store *self, const struct str *locations, size_t count,
                              struct diag *diag)
 {
-    struct delta_task *task = CONTAINER_OF(self, struct delta_task, files.all.base);
+    struct foreign_task *task = CONTAINER_OF(self, struct foreign_task, files.all.base);
     const struct catalog_drop_job *table = &task->work->place.table;
     const struct gate_order order = {table->warehouse, table->object_id, GATE_DELTA_LOG,
                                      .cause = catalog_work_cause(task->work, DELETION_DELTA_LOG)};
@@ -225,7 +195,7 @@ static status remove_by_gate(struct foreign_store *self, const struct str *locat
     return result;
 }
 
-static status tidy(struct delta_task *task, struct diag *diag)
+static status tidy(struct foreign_task *task, struct diag *diag)
 {
     const struct catalog_drop_job *table = &task->work->place.table;
 
@@ -240,17 +210,17 @@ static status tidy(struct delta_task *task, struct diag *diag)
 
 static status tidy_act(struct catalog_work *work, struct diag *diag)
 {
-    const struct catalog_delta_log *log = &work->delta->log;
+    const struct catalog_delta_log *log = &work->foreign->log;
 
     return log->mode == DELTA_BY_PATH || log->state.version < 0
                ? OK
-               : with_files(work->delta, tidy, diag);
+               : with_files(work->foreign, tidy, diag);
 }
 
 static status tidy_change(struct catalog_work *work, struct catalog_context *context,
                           struct jobs_context *jobs, struct buf *out)
 {
-    const struct delta_task *task = work->delta;
+    const struct foreign_task *task = work->foreign;
 
     (void)context;
     (void)jobs;

@@ -2,7 +2,7 @@
 /*
  * files.c - gives a node access to a Delta table's files, and publishes Delta commits.
  */
-#include "server/background/delta/files.h"
+#include "server/background/foreign/files.h"
 
 #include "table/delta/paths.h"
 

@@ -9,17 +9,15 @@
  * W3  A task that has failed for good stays for people to read. It is replaced after some minutes.
  *     A new commit of Hudi replaces it sooner, since a compaction mends the usual failure.
  */
-#include "server/background/delta/watch.h"
+#include "server/background/foreign/watch.h"
 
 #include "replica/node/proposal.h"
-#include "server/background/delta/files.h"
+#include "server/background/foreign/files.h"
 #include "server/background/loop.h"
 #include "state/catalog/delta/delta.h"
-#include "table/delta/to_iceberg/follow.h"
-#include "table/hudi/follow.h"
 
 enum { TABLES_AT_ONCE = 200, SELDOM = 30, SLOTS = 4096 };
-enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000, LARGE_BYTES = 256 << 10 };
+enum { IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000 };
 
 struct foreign_watch {
     struct env *env;
@@ -46,7 +44,6 @@ struct look {
     int64_t now_ms;
     struct last_task *last;
     uint64_t parked, made, mark;
-    uint64_t bytes; /* of the file that has_version has found */
     bool has_task;
     bool yields; /* that task is parked, and gives way to a new commit */
 };
@@ -67,7 +64,8 @@ static status read_last_task(struct look *look, struct kv_reader *view)
     look->has_task = task.state < JOBS_DONE ||
                      (look->parked != 0 && (int64_t)task.ended_ms > look->now_ms - PARKED_MS);
     /* Tries that fail take at most a tenth of the time. */
-    look->yields = look->has_task && look->parked != 0 && look->log.hudi_state.size > 0 &&
+    look->yields = look->has_task && look->parked != 0 && look->log.followed != NULL &&
+                   look->log.followed->ops->is_mended_by_commits &&
                    (uint64_t)look->now_ms > task.ended_ms + 10 * (task.ended_ms - task.started_ms);
     return OK;
 }
@@ -95,76 +93,31 @@ static status find_next(struct look *look, struct kv_snapshot *snapshot)
     return OK;
 }
 
-static status has_version(struct look *look, int64_t version, const char *ending, bool *out)
-{
-    struct str file = delta_log_file(look->log.location, version, ending, look->arena);
-    struct object_store *store;
-
-    if (file.data == NULL)
-        return NO_MEMORY(&look->diag);
-    TRY(catalog_file_check(look->arena, &look->table.warehouse, file, "The log", &look->diag,
-                           &file));
-    TRY(stores_get(look->watch->stores, &look->table.warehouse, &look->diag, &store));
-    status result = store->ops->size(store, file, NULL, &look->bytes);
-    *out = is_ok(result);
-    return result.code == STATUS_NOT_FOUND ? OK : result;
-}
-
-static bool is_behind_hudi(struct look *look)
+/* A log that cannot be read gets a task, too: its failure tells why. */
+static bool is_behind(struct look *look)
 {
     struct foreign_table_files files = {.warehouse = &look->table.warehouse};
-    bool is_behind = true;
+    uint64_t turn = look->watch->passes + look->table.id;
+    struct format_look seen = {look->log.followed_state, turn % SELDOM != 0 ? FORMAT_NEW_COMMITS
+                                                         : turn / SELDOM % SELDOM != 0
+                                                             ? FORMAT_REPLACED_LOG
+                                                             : FORMAT_ANY_PRICE};
 
+    /* Idle tables are checked only in thorough passes, which saves requests (W1). */
+    if (look->log.followed == NULL || (look->has_task && !look->yields) ||
+        look->log.commit_count > 0 ||
+        (seen.care == FORMAT_NEW_COMMITS && look->log.updated_ms < look->now_ms - IDLE_MS))
+        return false;
     if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
         return !look->has_task;
     status result =
         foreign_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
     if (is_ok(result))
-        result = hudi_is_behind(&files.all.base, look->log.hudi_state, look->arena, &look->diag,
-                                &is_behind, &look->mark);
-    is_behind |= !is_ok(foreign_files_close(&files.all, result, &look->diag));
-    return is_behind && (!look->has_task || look->mark != look->last->mark);
-}
-
-/* Checks whether the log still has the commit that was read, since it may be recreated (W2). */
-static bool is_replaced(struct look *look)
-{
-    struct foreign_table_files files = {.warehouse = &look->table.warehouse};
-    bool differs = false;
-
-    if (look->bytes > LARGE_BYTES && (look->watch->passes + look->table.id) / SELDOM % SELDOM != 0)
-        return false;
-    if (!is_ok(stores_get(look->watch->stores, files.warehouse, &look->diag, &files.all.store)))
-        return true;
-    status result =
-        foreign_table_files_open(&files, look->watch->env, look->log.location, &look->diag);
-    if (is_ok(result))
-        result = delta_follow_is_replaced(&files.all.base, &look->log.state, look->arena,
-                                          &look->diag, &differs);
-    return !is_ok(foreign_files_close(&files.all, result, &look->diag)) || differs;
-}
-
-/* A log that cannot be read gets a task, too: its failure tells why. */
-static bool is_behind(struct look *look)
-{
-    const struct delta_state *state = &look->log.state;
-    bool is_thorough = (look->watch->passes + look->table.id) % SELDOM == 0, found = false;
-
-    /* Idle tables are checked only in thorough passes, which saves requests (W1). */
-    if ((look->has_task && !look->yields) || look->log.commit_count > 0 ||
-        (!is_thorough && look->log.updated_ms < look->now_ms - IDLE_MS))
-        return false;
-    if (look->log.hudi_state.size > 0)
-        return is_behind_hudi(look);
-    if (state->must_rebuild || !is_ok(has_version(look, state->version + 1, ".json", &found)) ||
-        found)
-        return true;
-    if (!is_thorough)
-        return false;
-    if (is_ok(has_version(look, state->version, ".json", &found)) && found)
-        return is_replaced(look);
-    /* If the version has neither commit nor checkpoint, the log was cleaned or recreated (W2). */
-    return !is_ok(has_version(look, state->version, ".checkpoint.parquet", &found)) || !found;
+        result =
+            look->log.followed->ops->is_behind(&files.all.base, &seen, look->arena, &look->diag);
+    seen.is_behind |= !is_ok(foreign_files_close(&files.all, result, &look->diag));
+    look->mark = seen.mark;
+    return seen.is_behind && (!look->has_task || look->mark != look->last->mark);
 }
 
 static status submit(struct command *command, struct command_context *context)
@@ -175,9 +128,7 @@ static status submit(struct command *command, struct command_context *context)
 
     if (look->parked != 0 && !is_ok(jobs_forget(&context->jobs, look->parked)))
         diag_reset(context->jobs.diag);
-    TRY(command_submit_delta(
-        &context->jobs, look->log.hudi_state.size > 0 ? CATALOG_HUDI_FOLLOW : CATALOG_DELTA_FOLLOW,
-        &table, 0, &task));
+    TRY(command_submit_delta(&context->jobs, look->log.followed->follow_kind, &table, 0, &task));
     look->made = task.id;
     return OK;
 }
