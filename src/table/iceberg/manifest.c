@@ -314,3 +314,14 @@ status manifest_next(struct manifest *manifest, struct diag *diag, struct manife
         read_scan_values(values, out);
     return OK;
 }
+
+status manifest_file_copy(struct arena *arena, const struct manifest_file *line, struct diag *diag,
+                          struct manifest_file *out)
+{
+    *out = *line;
+    out->path = arena_copy(arena, line->path);
+    out->partitions.bytes = arena_copy(arena, line->partitions.bytes);
+    if (out->path.data == NULL || out->partitions.bytes.data == NULL)
+        return FAIL(diag, NOMEM, "could not read a manifest list: memory budget exhausted");
+    return OK;
+}

@@ -39,6 +39,9 @@ struct manifest_summary {
 };
 /* Open `flat` with avro_flat_open(&flat, &file.partitions). Returns false at the end. */
 bool manifest_summary_next(struct avro_flat *flat, struct manifest_summary *out);
+/* Copies the path and the summaries into the arena. NOMEM. */
+status manifest_file_copy(struct arena *arena, const struct manifest_file *line, struct diag *diag,
+                          struct manifest_file *out);
 struct manifest_list;
 /* `file` is the whole file and must outlive the list. INVALID, NOMEM. */
 status manifest_list_open(struct arena *arena, struct str file, struct diag *diag,

@@ -13,8 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILE_BYTES_MAX = 1 << 30, JSON_BYTES_MAX = 16 << 20, NOT_COUNTED = -1 };
-static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
+enum { FILE_BYTES_MAX = 1 << 30, JSON_BYTES_MAX = 16 << 20 };
 
 status snapshot_writer_init(struct snapshot_writer *writer, const struct snapshot_base *base,
                             struct arena *arena, struct diag *diag)
@@ -117,23 +116,12 @@ status snapshot_writer_end(struct snapshot_writer *writer, struct manifest_write
     return buf_finish(&writer->made, "the manifests of a snapshot", diag);
 }
 
-static status copy_line(struct arena *arena, const struct manifest_file *line, struct diag *diag,
-                        struct manifest_file *out)
-{
-    *out = *line;
-    out->path = arena_copy(arena, line->path);
-    out->partitions.bytes = arena_copy(arena, line->partitions.bytes);
-    if (out->path.data == NULL || out->partitions.bytes.data == NULL)
-        return FAIL(diag, NOMEM, "could not read a manifest list: memory budget exhausted");
-    return OK;
-}
-
 status snapshot_writer_keep(struct snapshot_writer *writer, const struct manifest_file *line,
                             struct diag *diag)
 {
     struct manifest_file kept;
     ASSERT(line->added_files >= 0 && line->existing_files >= 0);
-    TRY(copy_line(writer->arena, line, diag, &kept));
+    TRY(manifest_file_copy(writer->arena, line, diag, &kept));
     buf_append(&writer->kept, &kept, sizeof(kept));
     return buf_finish(&writer->kept, "the manifests of a snapshot", diag);
 }
@@ -142,7 +130,7 @@ status snapshot_writer_stored(struct snapshot_writer *writer, const struct manif
                               struct diag *diag)
 {
     struct manifest_file made;
-    TRY(copy_line(writer->arena, line, diag, &made));
+    TRY(manifest_file_copy(writer->arena, line, diag, &made));
     made.snapshot_id = writer->base.snapshot_id;
     made.sequence_number = writer->sequence_number;
     buf_append(&writer->made, &made, sizeof(made));
@@ -483,159 +471,4 @@ status snapshot_commit_body(const struct snapshot_base *base, struct str snapsho
     jw_end(&json);
     *out = buf_view(&text);
     return buf_finish(&text, "a commit", diag);
-}
-
-/* --- reading --- */
-
-static bool is_counted(const struct manifest_file *line)
-{
-    return line->added_files >= 0 && line->existing_files >= 0 && line->deleted_files >= 0 &&
-           line->added_rows >= 0 && line->existing_rows >= 0 && line->deleted_rows >= 0;
-}
-
-static status count_entry(void *context, const struct data_entry *entry, struct diag *diag)
-{
-    struct manifest_file *line = context;
-    int64_t *const files[] = {[MANIFEST_ADDED] = &line->added_files,
-                              [MANIFEST_EXISTING] = &line->existing_files,
-                              [MANIFEST_DELETED] = &line->deleted_files};
-    int64_t *const rows[] = {[MANIFEST_ADDED] = &line->added_rows,
-                             [MANIFEST_EXISTING] = &line->existing_rows,
-                             [MANIFEST_DELETED] = &line->deleted_rows};
-    (void)diag;
-    ASSERT((size_t)entry->status_of < COUNTOF(files) && entry->file.record_count >= 0);
-    ++*files[entry->status_of];
-    i64_count(rows[entry->status_of], entry->file.record_count);
-    return OK;
-}
-
-/* In version 1 the list may lack the number of files in a manifest. */
-static status count_files(struct lake_reader *reader, struct manifest_file *line,
-                          struct allocator *allocator, struct diag *diag)
-{
-    struct arena arena;
-    line->added_files = line->existing_files = line->deleted_files = 0;
-    line->added_rows = line->existing_rows = line->deleted_rows = 0;
-    arena_init(&arena, allocator, SCRATCH_BYTES_MAX);
-    const struct manifest_file as_listed = *line;
-    status result =
-        snapshot_visit_manifest(reader, &as_listed, false, count_entry, line, &arena, diag);
-    arena_deinit(&arena);
-    return result;
-}
-
-static status keep_line(struct lake_reader *reader, const struct manifest_file *line,
-                        struct arena *arena, struct diag *diag, struct buf *lines)
-{
-    struct manifest_file kept;
-    if (line->is_encrypted)
-        return FAIL(diag, UNSUPPORTED, "cannot read the manifests of encrypted tables");
-    /* With a sum that wraps, a manifest would look empty and be left out of the next snapshot. */
-    if (is_counted(line) && (line->added_files > INT64_MAX - line->existing_files ||
-                             line->added_rows > INT64_MAX - line->existing_rows))
-        return FAIL(diag, INVALID, "a manifest list has impossible counts for %.*s",
-                    STR_ARG(str_cut(line->path, 400)));
-    TRY(copy_line(arena, line, diag, &kept));
-    if (!is_counted(&kept))
-        TRY(count_files(reader, &kept, arena->allocator, diag));
-    buf_append(lines, &kept, sizeof(kept));
-    return OK;
-}
-
-static status read_list(struct lake_reader *reader, struct str location, struct arena *arena,
-                        struct diag *diag, struct buf *lines)
-{
-    struct manifest_list *list = NULL;
-    struct manifest_file line;
-    struct str bytes;
-    bool found = true;
-    TRY(reader->read(reader, location, FILE_BYTES_MAX, arena, diag, &bytes));
-    TRY(manifest_list_open(arena, bytes, diag, &list));
-    status result = manifest_list_next(list, diag, &line, &found);
-    while (is_ok(result) && found) {
-        result = keep_line(reader, &line, arena, diag, lines);
-        if (is_ok(result))
-            result = manifest_list_next(list, diag, &line, &found);
-    }
-    manifest_list_close(list);
-    return result;
-}
-
-/* A snapshot of version 1 may name its manifests directly, without a list. */
-static status read_named(struct lake_reader *reader, const struct json *snapshot,
-                         struct arena *arena, struct diag *diag, struct buf *lines)
-{
-    struct json_iter iter = json_iter(json_get(snapshot, "manifests"));
-    const struct json *item;
-    int64_t id = 0;
-    TRY(json_need_i64(snapshot, "snapshot-id", "snapshot", diag, &id));
-    while (json_next(&iter, NULL, &item)) {
-        struct manifest_file line = {.snapshot_id = id, .added_files = NOT_COUNTED};
-        struct manifest *manifest = NULL;
-        struct str bytes;
-        if (!json_as_str(item, &line.path))
-            return FAIL(diag, INVALID, "a snapshot names a manifest without a path");
-        TRY(snapshot_read_manifest(reader, &line, arena, diag, &bytes));
-        line.length_bytes = (int64_t)bytes.size;
-        TRY(manifest_open(arena, bytes, diag, &manifest));
-        status result = manifest_own_spec(manifest, diag, &line.spec_id);
-        manifest_close(manifest);
-        TRY(result);
-        TRY(keep_line(reader, &line, arena, diag, lines));
-    }
-    return OK;
-}
-
-status snapshot_read_lines(struct lake_reader *reader, const struct json *snapshot,
-                           struct arena *arena, struct diag *diag, struct manifest_file **out,
-                           size_t *out_count)
-{
-    struct str location;
-    struct buf lines;
-    *out = NULL;
-    *out_count = 0;
-    if (snapshot == NULL)
-        return OK;
-    buf_init(&lines, arena, FILE_BYTES_MAX);
-    if (json_as_str(json_get(snapshot, "manifest-list"), &location))
-        TRY(read_list(reader, location, arena, diag, &lines));
-    else
-        TRY(read_named(reader, snapshot, arena, diag, &lines));
-    *out = BUF_ITEMS(lines, struct manifest_file);
-    *out_count = BUF_COUNT(lines, struct manifest_file);
-    return buf_finish(&lines, "the lines of a manifest list", diag);
-}
-
-status snapshot_read_manifest(struct lake_reader *reader, const struct manifest_file *line,
-                              struct arena *arena, struct diag *diag, struct str *out)
-{
-    return reader->read(reader, line->path, FILE_BYTES_MAX, arena, diag, out);
-}
-
-static status visit_entries(struct data_reader *entries, snapshot_visit *visit, void *context,
-                            struct arena *arena, struct diag *diag)
-{
-    for (;;) {
-        struct data_entry entry;
-        bool found = false;
-        TRY(data_reader_next(entries, arena, diag, &entry, &found));
-        if (!found)
-            return OK;
-        TRY(visit(context, &entry, diag));
-    }
-}
-
-status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest_file *line,
-                               bool with_metrics, snapshot_visit *visit, void *context,
-                               struct arena *arena, struct diag *diag)
-{
-    struct data_reader *entries = NULL;
-    struct str bytes;
-    TRY(snapshot_read_manifest(reader, line, arena, diag, &bytes));
-    TRY(data_reader_open(arena, bytes, line, diag, &entries));
-    if (!with_metrics)
-        data_reader_skip_metrics(entries);
-    status result = visit_entries(entries, visit, context, arena, diag);
-    data_reader_close(entries);
-    return result;
 }

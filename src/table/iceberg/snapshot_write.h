@@ -10,15 +10,8 @@
 #include "base/uuid.h"
 #include "table/iceberg/manifest_entries.h"
 #include "table/iceberg/manifest_write.h"
+#include "table/iceberg/snapshot_read.h"
 
-/* Reads the files of a table. */
-struct lake_reader {
-    status (*read)(struct lake_reader *self, struct str location, size_t size_max,
-                   struct arena *arena, struct diag *diag, struct str *out);
-    /* These files will be read next, so they may be fetched side by side. May be NULL. */
-    void (*expect)(struct lake_reader *self, const struct str *locations, size_t count);
-};
-enum { LAKE_EXPECTED_MAX = 32 };
 /* A file that must be stored before the commit. */
 struct lake_file {
     struct str location;
@@ -116,21 +109,3 @@ status snapshot_writer_finish(struct snapshot_writer *writer, const char *operat
 status snapshot_commit_body(const struct snapshot_base *base, struct str snapshot_json,
                             struct str ref, struct arena *arena, struct diag *diag,
                             struct str *out);
-
-/*
- * Reads the entries of a snapshot's manifest list into the arena. `snapshot` NULL: no entries. A
- * table of version 1 may lack the list or the numbers of files. Then the manifests are read for
- * them. UNSUPPORTED: the manifests are encrypted.
- */
-status snapshot_read_lines(struct lake_reader *reader, const struct json *snapshot,
-                           struct arena *arena, struct diag *diag, struct manifest_file **out,
-                           size_t *out_count);
-/* Reads one manifest of a snapshot. */
-status snapshot_read_manifest(struct lake_reader *reader, const struct manifest_file *line,
-                              struct arena *arena, struct diag *diag, struct str *out);
-/* Calls `visit` for each entry of a manifest, deleted ones too, until `visit` fails. The entries
- * live in the arena. */
-typedef status snapshot_visit(void *context, const struct data_entry *entry, struct diag *diag);
-status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest_file *line,
-                               bool with_metrics, snapshot_visit *visit, void *context,
-                               struct arena *arena, struct diag *diag);
