@@ -21,39 +21,25 @@ enum {
 
 /* --- walking files --- */
 
+struct path_visitor {
+    bool only_live;
+    referenced_files_visit *visit;
+    void *context;
+};
+
+static status visit_path(void *context, const struct manifest_entry *entry)
+{
+    const struct path_visitor *visitor = context;
+    return visitor->only_live && entry->status_of == MANIFEST_DELETED
+               ? OK
+               : visitor->visit(visitor->context, entry->path);
+}
+
 status referenced_files_in_manifest(struct arena *arena, struct str bytes, bool only_live,
                                     referenced_files_visit *visit, void *context, struct diag *diag)
 {
-    struct manifest *manifest = NULL;
-    struct manifest_entry entry;
-    bool found = true;
-    TRY(manifest_open(arena, bytes, diag, &manifest));
-    status result = OK;
-    while (is_ok(result) && found) {
-        result = manifest_next(manifest, diag, &entry, &found);
-        if (is_ok(result) && found && !(only_live && entry.status_of == MANIFEST_DELETED))
-            result = visit(context, entry.path);
-    }
-    manifest_close(manifest);
-    return result;
-}
-
-status referenced_files_in_list(struct arena *arena, struct str bytes,
-                                referenced_files_visit_line *visit, void *context,
-                                struct diag *diag)
-{
-    struct manifest_list *list = NULL;
-    struct manifest_file file;
-    bool found = true;
-    TRY(manifest_list_open(arena, bytes, diag, &list));
-    status result = OK;
-    while (is_ok(result) && found) {
-        result = manifest_list_next(list, diag, &file, &found);
-        if (is_ok(result) && found)
-            result = visit(context, &file);
-    }
-    manifest_list_close(list);
-    return result;
+    return manifest_each_path(arena, bytes, visit_path,
+                              &(struct path_visitor){only_live, visit, context}, diag);
 }
 
 /* --- collecting --- */
@@ -274,16 +260,6 @@ status referenced_files_pass_over(struct referenced_files *referenced, struct st
     return add_name(referenced, location, NULL);
 }
 
-/* An Avro file that ends after one of its blocks looks whole. Some writers get the length or the
- * counts wrong, so one of them alone proves nothing. */
-static bool is_cut(const struct manifest_file *line, struct str bytes, uint64_t live_entries)
-{
-    bool has_counts = line->added_files >= 0 && line->existing_files >= 0;
-    return (int64_t)bytes.size < line->length_bytes &&
-           (!has_counts ||
-            live_entries < (uint64_t)line->added_files + (uint64_t)line->existing_files);
-}
-
 static status add_manifest(void *context, const struct manifest_file *line)
 {
     struct referenced_files *referenced = context;
@@ -303,7 +279,7 @@ static status add_manifest(void *context, const struct manifest_file *line)
     referenced->entries = 0;
     status walked =
         referenced_files_in_manifest(&referenced->arena, bytes, true, add_entry, referenced, &diag);
-    if (is_ok(walked) && is_cut(line, bytes, referenced->entries))
+    if (is_ok(walked) && manifest_is_cut(line, bytes, referenced->entries))
         walked = FAIL(&diag, INVALID, "the manifest is shorter than its manifest list says");
     return settle(referenced, location, &diag, walked);
 }
@@ -337,8 +313,7 @@ static status add_list(struct referenced_files *referenced, const struct catalog
 {
     struct diag diag = {.count = 0};
     referenced->data_files = referenced->delete_files = 0;
-    status walked =
-        referenced_files_in_list(&referenced->list_arena, bytes, add_line, referenced, &diag);
+    status walked = manifest_list_each(&referenced->list_arena, bytes, add_line, referenced, &diag);
     if (is_ok(walked))
         walked = check_total("data", referenced->data_files, file->total_data_files, &diag);
     if (is_ok(walked))

@@ -77,10 +77,6 @@ status referenced_files_propose(struct referenced_files *referenced, struct name
 status referenced_files_in_manifest(struct arena *arena, struct str bytes, bool only_live,
                                     referenced_files_visit *visit, void *context,
                                     struct diag *diag);
-typedef status referenced_files_visit_line(void *context, const struct manifest_file *line);
-status referenced_files_in_list(struct arena *arena, struct str bytes,
-                                referenced_files_visit_line *visit, void *context,
-                                struct diag *diag);
 /* The line for a manifest that a snapshot of version 1 names without a list. */
 static inline struct manifest_file referenced_files_unlisted(struct str location)
 {

@@ -24,29 +24,17 @@ struct carry {
     bool has_shared_deletes; /* A delete file may cover several data files, so it must stay (O2). */
     bool is_touched;         /* the manifest that is being read */
 };
-typedef status visit_entry(struct carry *carry, struct data_entry *entry);
+typedef status visit_entry(void *carry, struct data_entry *entry);
 
 static status each_entry(struct carry *carry, const struct manifest_file *line, bool with_metrics,
                          visit_entry *visit)
 {
-    struct data_reader *reader = NULL;
-    struct data_entry entry;
+    const struct data_walk walk = {visit, carry, &carry->entry, with_metrics};
     struct str bytes;
-    bool found = true;
     arena_rewind(&carry->bytes, KEPT_BYTES);
     TRY(snapshot_read_manifest(&carry->snapshot->draft->store->reader, line, &carry->bytes,
                                carry->diag, &bytes));
-    status result = data_reader_open(&carry->bytes, bytes, line, carry->diag, &reader);
-    if (is_ok(result) && !with_metrics)
-        data_reader_skip_metrics(reader);
-    while (is_ok(result) && found) {
-        arena_rewind(&carry->entry, KEPT_BYTES);
-        result = data_reader_next(reader, &carry->entry, carry->diag, &entry, &found);
-        if (is_ok(result) && found && entry.status_of != MANIFEST_DELETED)
-            result = visit(carry, &entry);
-    }
-    data_reader_close(reader);
-    return result;
+    return data_walk_manifest(&walk, bytes, line, &carry->bytes, carry->diag);
 }
 
 static status change_of(struct carry *carry, const struct data_file *file,
@@ -92,8 +80,9 @@ static status remember(struct carry *carry, const struct data_file *file,
     return is_whole ? OK : NO_MEMORY(carry->diag);
 }
 
-static status find_data(struct carry *carry, struct data_entry *entry)
+static status find_data(void *context, struct data_entry *entry)
 {
+    struct carry *carry = context;
     struct foreign_change *change;
     TRY(change_of(carry, &entry->file, &change));
     if (change == NULL)
@@ -105,8 +94,9 @@ static status find_data(struct carry *carry, struct data_entry *entry)
     return change->is_added ? remember(carry, &entry->file, &change->known) : OK;
 }
 
-static status find_deletes(struct carry *carry, struct data_entry *entry)
+static status find_deletes(void *context, struct data_entry *entry)
 {
+    struct carry *carry = context;
     struct foreign_change *change;
     TRY(change_of(carry, &entry->file, &change));
     carry->has_shared_deletes |= data_path_named(&entry->file).data == NULL;
@@ -118,8 +108,9 @@ static status find_deletes(struct carry *carry, struct data_entry *entry)
     return OK;
 }
 
-static status write_entry(struct carry *carry, struct data_entry *entry)
+static status write_entry(void *context, struct data_entry *entry)
 {
+    struct carry *carry = context;
     struct foreign_change *change;
     bool is_data = entry->file.content == MANIFEST_FILE_DATA;
     TRY(change_of(carry, &entry->file, &change));

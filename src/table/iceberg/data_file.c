@@ -395,3 +395,24 @@ void data_reader_close(struct data_reader *reader)
     if (reader != NULL)
         manifest_close(reader->manifest);
 }
+
+status data_walk_manifest(const struct data_walk *walk, struct str bytes,
+                          const struct manifest_file *line, struct arena *arena, struct diag *diag)
+{
+    enum { KEPT_BYTES = 1 << 20 };
+    struct data_reader *reader = NULL;
+    struct data_entry entry;
+    status result = OK;
+    ASSERT(walk->scratch != arena);
+    TRY(data_reader_open(arena, bytes, line, diag, &reader));
+    reader->skips_metrics = !walk->with_metrics;
+    reader->guesses_ages = walk->guesses_ages;
+    for (bool found = true; is_ok(result) && found;) {
+        arena_rewind(walk->scratch, KEPT_BYTES);
+        result = data_reader_next(reader, walk->scratch, diag, &entry, &found);
+        if (is_ok(result) && found && entry.status_of != MANIFEST_DELETED)
+            result = walk->visit(walk->context, &entry);
+    }
+    data_reader_close(reader);
+    return result;
+}

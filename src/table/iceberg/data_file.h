@@ -96,3 +96,14 @@ status data_reader_seek(struct data_reader *reader, struct data_position positio
                         struct diag *diag);
 /* `reader` may be NULL. */
 void data_reader_close(struct data_reader *reader);
+
+/* A walk over the live entries of one manifest. Its memory does not grow with their number. */
+struct data_walk {
+    /* It may change the entry, and use `scratch`. Both last until it returns. */
+    status (*visit)(void *context, struct data_entry *entry);
+    void *context;
+    struct arena *scratch;
+    bool with_metrics, guesses_ages;
+};
+status data_walk_manifest(const struct data_walk *walk, struct str bytes,
+                          const struct manifest_file *line, struct arena *arena, struct diag *diag);

@@ -12,12 +12,6 @@
 
 enum { MANIFEST_ARENA_BYTES_MAX = 512 << 20 };
 
-struct side {
-    struct manifest_file *lines;
-    size_t count;
-    struct id_set paths;
-};
-
 struct doubt {
     int64_t rows; /* 0: the doubt is settled */
     int64_t sequence_number;
@@ -31,7 +25,7 @@ struct check {
     struct arena manifest;
     struct data_reader *entries; /* of that manifest */
     struct diag *diag;
-    struct side before, after;
+    struct snapshot_side before, after;
     struct id_set doubts; /* by the path of the data file */
     size_t open_count;
     struct str revived;
@@ -118,21 +112,14 @@ static status read_manifest(struct check *check, const struct manifest_file *lin
     return result;
 }
 
-static status read_side(struct check *check, const struct json *snapshot, struct side *side)
+static status read_side(struct check *check, const struct json *snapshot,
+                        struct snapshot_side *side)
 {
-    TRY(snapshot_read_lines(check->reader, snapshot, check->arena, check->diag, &side->lines,
-                            &side->count));
-    for (size_t i = 0; i < side->count; i++)
-        TRY(id_set_add(&side->paths, hash128(side->lines[i].path, 0), check->diag, NULL, NULL));
-    return OK;
+    return snapshot_read_lines(check->reader, snapshot, check->arena, check->diag, &side->lines,
+                               &side->count);
 }
 
-static bool has_manifest(const struct side *side, const struct manifest_file *line)
-{
-    return id_set_find(&side->paths, hash128(line->path, 0)) != NULL;
-}
-
-static bool has_deletes(const struct side *side)
+static bool has_deletes(const struct snapshot_side *side)
 {
     for (size_t i = 0; i < side->count; i++)
         if (side->lines[i].content == MANIFEST_DELETES)
@@ -145,7 +132,7 @@ static status settle_by(struct check *check, enum manifest_content content, bool
 {
     for (size_t i = 0; i < check->after.count && check->open_count > 0; i++) {
         const struct manifest_file *line = &check->after.lines[i];
-        if (line->content == content && has_manifest(&check->before, line) == is_kept)
+        if (line->content == content && check->after.is_own[i] != is_kept)
             TRY(read_manifest(check, line, take));
     }
     return OK;
@@ -173,9 +160,10 @@ static status compare_vectors(struct check *check, const struct json *parent,
     if (!has_deletes(&check->before))
         return OK;
     TRY(read_side(check, snapshot, &check->after));
+    TRY(snapshot_compare(&check->before, &check->after, check->arena, check->diag));
     for (size_t i = 0; i < check->before.count; i++) {
         const struct manifest_file *line = &check->before.lines[i];
-        if (line->content == MANIFEST_DELETES && !has_manifest(&check->after, line))
+        if (line->content == MANIFEST_DELETES && check->before.is_own[i])
             TRY(read_manifest(check, line, take_old_vector));
     }
     TRY(settle_by(check, MANIFEST_DELETES, false, take_vector));
@@ -223,9 +211,10 @@ static status compare_specs(struct check *check, const struct json *parent,
     if (has_one_spec)
         return OK;
     TRY(read_side(check, parent, &check->before));
+    TRY(snapshot_compare(&check->before, &check->after, check->arena, check->diag));
     for (size_t i = 0; i < check->after.count; i++) {
         const struct manifest_file *line = &check->after.lines[i];
-        if (line->content == MANIFEST_DELETES && !has_manifest(&check->before, line))
+        if (line->content == MANIFEST_DELETES && check->after.is_own[i])
             TRY(read_manifest(check, line, take_new_deletes));
     }
     for (size_t i = 0; i < check->after.count && check->doubts.count > 0; i++)
@@ -244,16 +233,12 @@ static status run(comparison *compare, struct lake_reader *reader, const struct 
     struct check check = {.reader = reader,
                           .arena = arena,
                           .diag = diag,
-                          .before.paths.allocator = arena->allocator,
-                          .after.paths.allocator = arena->allocator,
                           .doubts = {arena->allocator, sizeof(struct doubt)},
                           .revived = STR("")};
     arena_init(&check.manifest, arena->allocator, MANIFEST_ARENA_BYTES_MAX);
     status result = compare(&check, parent, snapshot);
     arena_deinit(&check.manifest);
     id_set_deinit(&check.doubts);
-    id_set_deinit(&check.after.paths);
-    id_set_deinit(&check.before.paths);
     if (is_ok(result))
         *out_file = check.revived;
     return result;

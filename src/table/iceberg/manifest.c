@@ -325,3 +325,44 @@ status manifest_file_copy(struct arena *arena, const struct manifest_file *line,
         return FAIL(diag, NOMEM, "could not read a manifest list: memory budget exhausted");
     return OK;
 }
+
+status manifest_list_each(struct arena *arena, struct str bytes, manifest_visit_line *visit,
+                          void *context, struct diag *diag)
+{
+    struct manifest_list *list = NULL;
+    struct manifest_file file;
+    bool found = true;
+    TRY(manifest_list_open(arena, bytes, diag, &list));
+    status result = OK;
+    while (is_ok(result) && found) {
+        result = manifest_list_next(list, diag, &file, &found);
+        if (is_ok(result) && found)
+            result = visit(context, &file);
+    }
+    manifest_list_close(list);
+    return result;
+}
+
+status manifest_each_path(struct arena *arena, struct str bytes, manifest_visit_entry *visit,
+                          void *context, struct diag *diag)
+{
+    struct manifest *manifest = NULL;
+    struct manifest_entry entry;
+    status result = OK;
+    TRY(manifest_open(arena, bytes, diag, &manifest));
+    for (bool found = true; is_ok(result) && found;) {
+        result = manifest_next(manifest, diag, &entry, &found);
+        if (is_ok(result) && found)
+            result = visit(context, &entry);
+    }
+    manifest_close(manifest);
+    return result;
+}
+
+bool manifest_is_cut(const struct manifest_file *line, struct str bytes, uint64_t live_entries)
+{
+    bool has_counts = line->added_files >= 0 && line->existing_files >= 0;
+    return (int64_t)bytes.size < line->length_bytes &&
+           (!has_counts ||
+            live_entries < (uint64_t)line->added_files + (uint64_t)line->existing_files);
+}

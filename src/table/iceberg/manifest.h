@@ -99,3 +99,16 @@ status manifest_seek(struct manifest *manifest, struct avro_position position, s
 status manifest_next(struct manifest *manifest, struct diag *diag, struct manifest_entry *out,
                      bool *out_found);
 void manifest_close(struct manifest *manifest);
+
+/* --- whole files. A failure of `visit` ends the walk. INVALID: the file is damaged. --- */
+
+typedef status manifest_visit_line(void *context, const struct manifest_file *line);
+status manifest_list_each(struct arena *arena, struct str bytes, manifest_visit_line *visit,
+                          void *context, struct diag *diag);
+/* The fast walk: it reads only the fields of manifest_open. It visits deleted entries too. */
+typedef status manifest_visit_entry(void *context, const struct manifest_entry *entry);
+status manifest_each_path(struct arena *arena, struct str bytes, manifest_visit_entry *visit,
+                          void *context, struct diag *diag);
+/* An Avro file that ends after one of its blocks looks whole. Some writers get the length or the
+ * counts wrong, so one of them alone proves nothing. */
+bool manifest_is_cut(const struct manifest_file *line, struct str bytes, uint64_t live_entries);

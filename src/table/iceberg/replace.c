@@ -152,47 +152,27 @@ static bool is_delete_removed(struct run *run, const struct data_entry *entry)
 }
 
 struct filter {
+    struct run *run;
     run_removes *removes;
     struct manifest_writer *manifest;
     int64_t removed, kept;
 };
 
-static status count_entry(struct run *run, struct data_entry *entry, void *context)
+static status count_entry(void *context, struct data_entry *entry)
 {
     struct filter *filter = context;
+    struct run *run = filter->run;
     bool removes = filter->removes(run, entry);
     filter->removed += removes;
     filter->kept += !removes;
     return OK;
 }
 
-/* Called for each live entry. The next entry reuses the entry's arena. */
-typedef status run_visit(struct run *run, struct data_entry *entry, void *context);
-
-static status each_entry(struct run *run, const struct manifest_file *line, struct str bytes,
-                         run_visit *visit, void *context)
-{
-    enum { ENTRY_BYTES_KEPT = 1 << 20 };
-    struct data_reader *entries = NULL;
-    struct data_entry entry;
-    bool found = true;
-    status result = data_reader_open(&run->bytes, bytes, line, run->diag, &entries);
-    if (is_ok(result) && visit == count_entry && line->content == MANIFEST_DATA)
-        data_reader_skip_metrics(entries);
-    while (is_ok(result) && found) {
-        arena_rewind(&run->entry, ENTRY_BYTES_KEPT);
-        result = data_reader_next(entries, &run->entry, run->diag, &entry, &found);
-        if (is_ok(result) && found && entry.status_of != MANIFEST_DELETED)
-            result = visit(run, &entry, context);
-    }
-    data_reader_close(entries);
-    return result;
-}
-
-static status write_entry(struct run *run, struct data_entry *entry, void *context)
+static status write_entry(void *context, struct data_entry *entry)
 {
     ASSERT(entry->status_of != MANIFEST_DELETED);
     struct filter *filter = context;
+    struct run *run = filter->run;
     bool removes = filter->removes(run, entry);
     filter->removed += removes;
     filter->kept += !removes;
@@ -225,7 +205,7 @@ static status begin_emptied(struct run *run, const struct manifest_file *line)
 static status write_again(struct run *run, const struct manifest_file *line, struct str bytes,
                           run_removes *removes, bool is_emptied)
 {
-    struct filter filter = {.removes = removes};
+    struct filter filter = {run, removes};
     if (is_emptied)
         TRY(begin_emptied(run, line));
     else
@@ -233,7 +213,8 @@ static status write_again(struct run *run, const struct manifest_file *line, str
                                   &filter.manifest));
     if (is_emptied)
         filter.manifest = run->emptied;
-    TRY(each_entry(run, line, bytes, write_entry, &filter));
+    const struct data_walk walk = {write_entry, &filter, &run->entry, .with_metrics = true};
+    TRY(data_walk_manifest(&walk, bytes, line, &run->bytes, run->diag));
     ASSERT(filter.removed > 0 && is_emptied == (filter.kept == 0)); /* as the first pass found */
     if (filter.removed + filter.kept != line->added_files + line->existing_files)
         return FAIL(run->diag, INVALID,
@@ -249,11 +230,13 @@ static status write_again(struct run *run, const struct manifest_file *line, str
 static status filter_manifest(struct run *run, const struct manifest_file *line,
                               run_removes *removes)
 {
-    struct filter filter = {.removes = removes};
+    struct filter filter = {run, removes};
     struct str bytes;
     arena_rewind(&run->bytes, 0);
     TRY(snapshot_read_manifest(run->reader, line, &run->bytes, run->diag, &bytes));
-    TRY(each_entry(run, line, bytes, count_entry, &filter));
+    const struct data_walk walk = {count_entry, &filter, &run->entry,
+                                   .with_metrics = line->content != MANIFEST_DATA};
+    TRY(data_walk_manifest(&walk, bytes, line, &run->bytes, run->diag));
     return filter.removed > 0 ? write_again(run, line, bytes, removes, filter.kept == 0)
                               : snapshot_writer_keep(&run->writer, line, run->diag);
 }

@@ -4,6 +4,8 @@
  */
 #include "table/iceberg/snapshot_read.h"
 
+#include "base/id_set.h"
+
 enum { FILE_BYTES_MAX = 1 << 30, NOT_COUNTED = -1 };
 static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
 
@@ -158,4 +160,28 @@ status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest
     status result = visit_entries(entries, visit, context, arena, diag);
     data_reader_close(entries);
     return result;
+}
+
+static status mark_own(struct snapshot_side *side, const struct snapshot_side *other,
+                       struct arena *arena, struct diag *diag)
+{
+    struct id_set paths = {arena->allocator, 8}; /* bool: `side` has named it */
+    status result = ALLOCATE(arena, side->is_own, side->count + 1, diag);
+    for (size_t i = 0; i < other->count && is_ok(result); i++)
+        result = id_set_add(&paths, hash128(other->lines[i].path, 0), diag, NULL, NULL);
+    for (size_t i = 0; i < side->count && is_ok(result); i++) {
+        bool *is_named = id_set_find(&paths, hash128(side->lines[i].path, 0));
+        side->is_own[i] = is_named == NULL || *is_named;
+        if (is_named != NULL)
+            *is_named = true;
+    }
+    id_set_deinit(&paths);
+    return result;
+}
+
+status snapshot_compare(struct snapshot_side *a, struct snapshot_side *b, struct arena *arena,
+                        struct diag *diag)
+{
+    TRY(mark_own(a, b, arena, diag));
+    return mark_own(b, a, arena, diag);
 }

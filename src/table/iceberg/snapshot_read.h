@@ -35,3 +35,15 @@ typedef status snapshot_visit(void *context, const struct data_entry *entry, str
 status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest_file *line,
                                bool with_metrics, snapshot_visit *visit, void *context,
                                struct arena *arena, struct diag *diag);
+
+/* --- the difference of two snapshots --- */
+
+struct snapshot_side {
+    struct manifest_file *lines; /* from snapshot_read_lines */
+    size_t count;
+    bool *is_own; /* for each line: the other snapshot lacks this manifest */
+};
+/* Fills `is_own` of both sides. Only those manifests can list files that differ. A manifest that
+ * one list names twice is shared only once, so its files count as second copies. NOMEM. */
+status snapshot_compare(struct snapshot_side *a, struct snapshot_side *b, struct arena *arena,
+                        struct diag *diag);

@@ -144,58 +144,58 @@ static status read_file(const struct file_check *self, struct str path, struct a
     return out->size > 0 ? OK : FAIL(why, CORRUPT, "it is empty");
 }
 
+struct entry_check {
+    struct file_check *check;
+    struct diag *diag;
+    uint64_t live;
+    status result; /* A failure of the check itself must not count as damage of the manifest. */
+};
+
+static status check_entry(void *context, const struct manifest_entry *entry)
+{
+    struct entry_check *entries = context;
+    if (entry->status_of == MANIFEST_DELETED)
+        return OK;
+    entries->live++;
+    entries->result = file_check_add(entries->check, entry->path, entry->size_bytes, entries->diag);
+    return entries->result;
+}
+
 status file_check_manifest(struct file_check *self, const struct manifest_file *line,
                            struct diag *diag)
 {
-    struct manifest *manifest = NULL;
+    struct entry_check entries = {self, diag, 0, OK};
     struct diag why = {.count = 0};
     struct str bytes = STR("");
-    status result = OK;
-    int64_t live = 0;
     arena_reset(&self->manifest_arena);
     self->manifests++;
     status read = read_file(self, line->path, &self->manifest_arena, &why, &bytes);
     if (is_ok(read))
-        read = as_parsed(manifest_open(&self->manifest_arena, bytes, &why, &manifest));
-    for (bool more = true; more && is_ok(read) && is_ok(result);) {
-        struct manifest_entry entry;
-        read = as_parsed(manifest_next(manifest, &why, &entry, &more));
-        if (!is_ok(read) || !more || entry.status_of == MANIFEST_DELETED)
-            continue;
-        live++;
-        result = file_check_add(self, entry.path, entry.size_bytes, diag);
-    }
-    if (manifest != NULL)
-        manifest_close(manifest);
-    TRY(result);
+        read = as_parsed(
+            manifest_each_path(&self->manifest_arena, bytes, check_entry, &entries, &why));
+    TRY(entries.result);
     TRY(file_check_flush(self, diag));
     /* A manifest cut off between blocks still parses, so compare it with its list entry (K2). */
-    if (is_ok(read) && (int64_t)bytes.size < line->length_bytes && line->existing_files >= 0 &&
-        live - line->existing_files < line->added_files)
+    if (is_ok(read) && line->added_files >= 0 && line->existing_files >= 0 &&
+        manifest_is_cut(line, bytes, entries.live))
         read = FAIL(&why, CORRUPT, "has %zu bytes instead of %" PRId64, bytes.size,
                     line->length_bytes);
     return file_check_judge(self, line->path, read, &why, diag);
 }
 
-static status parse_list(struct str file, struct arena *arena, struct diag *why, struct buf *lines)
+/* The buffer keeps a failure, which the caller reports. */
+static status keep_line(void *context, const struct manifest_file *line)
 {
-    struct manifest_list *list = NULL;
-    struct manifest_file line;
-    bool found = true;
-    TRY(manifest_list_open(arena, file, why, &list));
-    status result = manifest_list_next(list, why, &line, &found);
-    while (is_ok(result) && found) {
-        const struct manifest_file kept = {.path = arena_copy(arena, line.path),
-                                           .length_bytes = line.length_bytes,
-                                           .sequence_number = line.sequence_number,
-                                           .added_files = line.added_files,
-                                           .existing_files = line.existing_files};
-        buf_append(lines, &kept, sizeof(kept));
-        result =
-            kept.path.data == NULL ? NO_MEMORY(why) : manifest_list_next(list, why, &line, &found);
-    }
-    manifest_list_close(list);
-    return result;
+    struct buf *lines = context;
+    const struct manifest_file kept = {.path = arena_copy(lines->arena, line->path),
+                                       .length_bytes = line->length_bytes,
+                                       .sequence_number = line->sequence_number,
+                                       .added_files = line->added_files,
+                                       .existing_files = line->existing_files};
+    if (kept.path.data == NULL)
+        lines->failed = STATUS_NOMEM;
+    buf_append(lines, &kept, sizeof(kept));
+    return OK;
 }
 
 /* A snapshot of version 1 may name its manifests without a list. */
@@ -225,7 +225,7 @@ status file_check_list(struct file_check *self, const struct table_snapshot *sna
     }
     status read = read_file(self, path, arena, &why, &bytes);
     if (is_ok(read))
-        read = as_parsed(parse_list(bytes, arena, &why, out_lines));
+        read = as_parsed(manifest_list_each(arena, bytes, keep_line, out_lines, &why));
     TRY(buf_finish(out_lines, "the lines of a manifest list", diag));
     (void)str_to_u64(json_text(snapshot->summary, "added-data-files"), &files);
     /* A list cut off after its header still parses, so compare it with the summary (K2). */

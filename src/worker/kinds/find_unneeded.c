@@ -363,8 +363,8 @@ static status walk_leaving(struct search *search, referenced_files_visit *visit)
             TRY(visit_manifest(search, &unlisted));
             continue;
         }
-        TRY(referenced_files_in_list(&search->list, bytes, visit_no_line, NULL, search->diag));
-        TRY(referenced_files_in_list(&search->list, bytes, visit_manifest, search, search->diag));
+        TRY(manifest_list_each(&search->list, bytes, visit_no_line, NULL, search->diag));
+        TRY(manifest_list_each(&search->list, bytes, visit_manifest, search, search->diag));
     }
     return OK;
 }

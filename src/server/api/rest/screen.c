@@ -165,31 +165,26 @@ static status count_added(void *context, const struct manifest_file *line)
     return OK;
 }
 
+static status look_at_entry(void *context, const struct manifest_entry *entry)
+{
+    struct look *look = context;
+    if (entry->status_of != MANIFEST_ADDED)
+        return OK;
+    TRY(look_for(look, entry->path));
+    return look->added->takes_files ? look_for_taken(look, entry->path) : OK;
+}
+
 static status look_at_manifest(void *context, const struct manifest_file *line)
 {
     struct look *look = context;
-    struct manifest *manifest = NULL;
-    struct manifest_entry entry;
     struct str bytes;
-    bool found = true;
     if (!is_new(look, line))
         return OK;
     arena_reset(&look->manifest);
     TRY(read_own(look, line->path, &look->manifest, &bytes));
-    if (bytes.size == 0)
-        return OK;
-    status result = manifest_open(&look->manifest, bytes, &look->diag, &manifest);
-    while (is_ok(result) && found) {
-        result = manifest_next(manifest, &look->diag, &entry, &found);
-        if (!is_ok(result) || !found || entry.status_of != MANIFEST_ADDED)
-            continue;
-        result = look_for(look, entry.path);
-        if (is_ok(result) && look->added->takes_files)
-            result = look_for_taken(look, entry.path);
-    }
-    if (manifest != NULL)
-        manifest_close(manifest);
-    return result;
+    return bytes.size == 0
+               ? OK
+               : manifest_each_path(&look->manifest, bytes, look_at_entry, look, &look->diag);
 }
 
 static status look_at(struct look *look, struct screened *added)
@@ -210,9 +205,9 @@ static status look_at(struct look *look, struct screened *added)
     TRY(read_own(look, added->location, &look->list, &bytes));
     if (bytes.size == 0)
         return OK;
-    status result = referenced_files_in_list(&look->list, bytes, count_added, look, &look->diag);
+    status result = manifest_list_each(&look->list, bytes, count_added, look, &look->diag);
     if (is_ok(result))
-        result = referenced_files_in_list(&look->list, bytes, look_at_manifest, look, &look->diag);
+        result = manifest_list_each(&look->list, bytes, look_at_manifest, look, &look->diag);
     /* No search for orphans runs in a table whose manifests tarn cannot read, as encrypted ones. */
     return result.code == STATUS_INVALID ? OK : result;
 }

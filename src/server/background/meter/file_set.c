@@ -109,7 +109,8 @@ struct reading {
     struct buf known;  /* struct known */
     uint32_t *index;   /* places in `known`, plus 1, by the hash of their location */
     size_t index_size;
-    size_t source; /* the present one */
+    size_t source;                   /* the present one */
+    const struct file_reason *holds; /* of the manifest that is being read */
 };
 
 /* data == NULL: it is not in the warehouse, so it costs nothing here. */
@@ -247,8 +248,7 @@ static status read_list(struct reading *reading, const struct source *source)
         return FAIL(reading->group->diag, INVALID, "a manifest list lies outside the warehouse");
     TRY(read_file(reading, file, &bytes));
     TRY(know(reading, file, bytes.size, source->holds, false));
-    return referenced_files_in_list(&reading->file, bytes, take_line, reading,
-                                    reading->group->diag);
+    return manifest_list_each(&reading->file, bytes, take_line, reading, reading->group->diag);
 }
 
 /* A listing has the sizes of those in the table's folders. */
@@ -286,37 +286,27 @@ static status read_lists(struct reading *reading)
 
 /* --- manifests --- */
 
-static status take_entries(struct reading *reading, struct manifest *manifest,
-                           const struct known *known)
+static status take_entry(void *context, const struct manifest_entry *entry)
 {
-    for (;;) {
-        struct manifest_entry entry;
-        bool found = false;
-        TRY(manifest_next(manifest, reading->group->diag, &entry, &found));
-        if (!found)
-            return OK;
-        struct str file = entry.status_of == MANIFEST_DELETED ? (struct str){NULL, 0}
-                                                              : canonical(reading, entry.path);
-        /* A writer may claim any size. */
-        uint64_t bytes =
-            entry.size_bytes > 0 ? u64_min((uint64_t)entry.size_bytes, UINT64_C(1) << 43) : 0;
-        reading->file_set->has_beyond |= file.data == NULL && entry.status_of != MANIFEST_DELETED &&
-                                         known->holds[AFTER].rank < RANK_SHARED_TABLE;
-        if (file.data != NULL)
-            TRY(add_file(reading->file_set, file, bytes, known->holds, false));
-    }
+    struct reading *reading = context;
+    if (entry->status_of == MANIFEST_DELETED)
+        return OK;
+    struct str file = canonical(reading, entry->path);
+    /* A writer may claim any size. */
+    uint64_t bytes =
+        entry->size_bytes > 0 ? u64_min((uint64_t)entry->size_bytes, UINT64_C(1) << 43) : 0;
+    reading->file_set->has_beyond |=
+        file.data == NULL && reading->holds[AFTER].rank < RANK_SHARED_TABLE;
+    return file.data == NULL ? OK : add_file(reading->file_set, file, bytes, reading->holds, false);
 }
 
 static status read_manifest(struct reading *reading, struct known *known)
 {
-    struct manifest *manifest = NULL;
     struct str bytes;
     TRY(read_file(reading, known->location, &bytes));
     known->bytes = bytes.size;
-    TRY(manifest_open(&reading->file, bytes, reading->group->diag, &manifest));
-    status result = take_entries(reading, manifest, known);
-    manifest_close(manifest);
-    return result;
+    reading->holds = known->holds;
+    return manifest_each_path(&reading->file, bytes, take_entry, reading, reading->group->diag);
 }
 
 static status read_slice(struct reading *reading)

@@ -181,9 +181,8 @@ static status read_snapshot(struct reading *reading, const struct catalog_held *
     TRY(read_file(reading, &reading->list, snapshot->list, &bytes));
     return bytes.size == 0
                ? OK
-               : unless_damaged(reading,
-                                referenced_files_in_list(&reading->list, bytes, read_manifest,
-                                                         reading, reading->diag));
+               : unless_damaged(reading, manifest_list_each(&reading->list, bytes, read_manifest,
+                                                            reading, reading->diag));
 }
 
 /* --- rows --- */

@@ -142,13 +142,13 @@ static status read_file(struct plan *plan, struct str location, struct str *out)
 }
 
 static status each_line(struct plan *plan, const struct inbox_source *source,
-                        referenced_files_visit_line *visit)
+                        manifest_visit_line *visit)
 {
     struct str bytes;
     if (source->file.kind != CATALOG_FILE_MANIFEST_LIST)
         return OK;
     TRY(read_file(plan, source->file.location, &bytes));
-    return referenced_files_in_list(&plan->file, bytes, visit, plan, &plan->diag);
+    return manifest_list_each(&plan->file, bytes, visit, plan, &plan->diag);
 }
 
 /* A client wrote the number. */

@@ -298,7 +298,7 @@ static status remove_manifest(void *context, const struct manifest_file *line)
 
 /* Calls `visit` for each manifest of a list, or of a v1 snapshot. */
 static status visit_content(struct purge *purge, const struct catalog_file *file,
-                            referenced_files_visit_line *visit)
+                            manifest_visit_line *visit)
 {
     const struct manifest_file unlisted = referenced_files_unlisted(file->location);
     struct arena *arena = &purge->list_arena;
@@ -310,9 +310,9 @@ static status visit_content(struct purge *purge, const struct catalog_file *file
     TRY(read_file(purge, arena, file->location, &bytes, &found));
     if (found)
         TRY(check_sound(purge, file->location,
-                        referenced_files_in_list(arena, bytes, visit_no_line, NULL, &diag), &diag,
+                        manifest_list_each(arena, bytes, visit_no_line, NULL, &diag), &diag,
                         &is_sound));
-    return is_sound ? referenced_files_in_list(arena, bytes, visit, purge, purge->diag) : OK;
+    return is_sound ? manifest_list_each(arena, bytes, visit, purge, purge->diag) : OK;
 }
 
 static status remove_named(struct purge *purge, const struct catalog_file *file)
@@ -325,7 +325,7 @@ static status remove_named(struct purge *purge, const struct catalog_file *file)
 struct step {
     enum catalog_files_which which;
     /* for the content of the named files; NULL: the named files are deleted */
-    referenced_files_visit_line *visit;
+    manifest_visit_line *visit;
 };
 
 /* By enum catalog_purge_step. */
@@ -477,8 +477,8 @@ static void add_candidates_of(struct purge *purge, const struct catalog_file *fi
     if (file->kind == CATALOG_FILE_MANIFEST)
         purge->has_missed |= !is_ok(add_candidates(purge, &unlisted));
     else if (peek(purge, &purge->list_arena, file->location, &bytes))
-        purge->has_missed |= !is_ok(
-            referenced_files_in_list(&purge->list_arena, bytes, add_candidates, purge, NULL));
+        purge->has_missed |=
+            !is_ok(manifest_list_each(&purge->list_arena, bytes, add_candidates, purge, NULL));
 }
 
 static status find_candidates(struct purge *purge)

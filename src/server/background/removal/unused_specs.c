@@ -38,13 +38,13 @@ static status note_highest(void *context, const struct manifest_file *line)
     return OK;
 }
 
-static status visit(struct check *check, struct str list, referenced_files_visit_line *note)
+static status visit(struct check *check, struct str list, manifest_visit_line *note)
 {
     struct str inside, bytes;
     arena_reset(&check->arena);
     TRY(catalog_file_check(&check->arena, check->warehouse, list, "File", NULL, &inside));
     TRY(check->store->ops->read(check->store, inside, LIST_BYTES_MAX, &check->arena, NULL, &bytes));
-    return referenced_files_in_list(&check->arena, bytes, note, check, NULL);
+    return manifest_list_each(&check->arena, bytes, note, check, NULL);
 }
 
 void unused_specs_check(struct catalog_expiry *expiry, struct object_store *store,

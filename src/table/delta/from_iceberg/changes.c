@@ -263,13 +263,7 @@ static status check_spec(struct delta_job *job, const struct data_entry *entry, 
 
 /* --- the comparison --- */
 
-struct side {
-    struct manifest_file *lines;
-    bool *is_own; /* the other snapshot lacks it */
-    size_t count;
-};
-
-static status each_own(struct delta_job *job, const struct side *side,
+static status each_own(struct delta_job *job, const struct snapshot_side *side,
                        enum manifest_content content, delta_visit *visit, void *context)
 {
     for (size_t i = 0; i < side->count; i++)
@@ -279,36 +273,16 @@ static status each_own(struct delta_job *job, const struct side *side,
     return OK;
 }
 
-static status read_side(struct delta_job *job, const struct json *snapshot, struct side *out)
+static status read_side(struct delta_job *job, const struct json *snapshot,
+                        struct snapshot_side *out)
 {
-    TRY(foreign_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
-                                          &out->lines, &out->count),
-                      json_text(snapshot, "manifest-list"), job->diag));
-    return ALLOCATE(job->arena, out->is_own, out->count + 1, job->diag);
-}
-
-/* A manifest that one list names twice is shared only once, so its files count as second copies. */
-static status mark_own(struct delta_job *job, struct side *side, const struct side *other)
-{
-    struct id_set paths = {job->store->allocator, 8}; /* bool: `side` has named it */
-    status result = OK;
-    for (size_t i = 0; i < other->count && is_ok(result); i++)
-        result = id_set_add(&paths, hash128(other->lines[i].path, 0), job->diag, NULL, NULL);
-    for (size_t i = 0; i < side->count; i++) {
-        const struct manifest_file *line = &side->lines[i];
-        bool *is_named = id_set_find(&paths, hash128(line->path, 0));
-        side->is_own[i] = is_named == NULL || *is_named;
-        if (is_named != NULL)
-            *is_named = true;
-        job->keeps_files |= !side->is_own[i] && line->content == MANIFEST_DATA &&
-                            line->added_files + line->existing_files > 0;
-    }
-    id_set_deinit(&paths);
-    return result;
+    return foreign_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
+                                             &out->lines, &out->count),
+                         json_text(snapshot, "manifest-list"), job->diag);
 }
 
 /* A file that the changed manifests list must not be in a shared manifest too. */
-static status check_shared(struct delta_job *job, const struct side *after)
+static status check_shared(struct delta_job *job, const struct snapshot_side *after)
 {
     bool *may_have;
     TRY(ALLOCATE(job->arena, may_have, after->count + 1, job->diag));
@@ -321,8 +295,8 @@ static status check_shared(struct delta_job *job, const struct side *after)
     return OK;
 }
 
-static status compare_deletes(struct targets *targets, const struct side *before,
-                              const struct side *after)
+static status compare_deletes(struct targets *targets, const struct snapshot_side *before,
+                              const struct snapshot_side *after)
 {
     struct delta_job *job = targets->job;
     int64_t parent = json_i64_or(table_current_json(job->request->table), "parent-snapshot-id", -1);
@@ -357,16 +331,25 @@ static status compare_deletes(struct targets *targets, const struct side *before
     return OK;
 }
 
+static bool shares_data(const struct snapshot_side *side)
+{
+    for (size_t i = 0; i < side->count; i++)
+        if (!side->is_own[i] && side->lines[i].content == MANIFEST_DATA &&
+            side->lines[i].added_files + side->lines[i].existing_files > 0)
+            return true;
+    return false;
+}
+
 status delta__find_changes(struct delta_job *job)
 {
     const struct delta_request *request = job->request;
     struct targets targets = {
         .job = job, .oldest = INT64_MAX, .old_files = {job->store->allocator, 8}};
-    struct side before, after;
+    struct snapshot_side before, after;
     TRY(read_side(job, request->state.version < 0 ? NULL : request->snapshot, &before));
     TRY(read_side(job, table_current_json(request->table), &after));
-    TRY(mark_own(job, &before, &after));
-    TRY(mark_own(job, &after, &before));
+    TRY(snapshot_compare(&before, &after, job->arena, job->diag));
+    job->keeps_files |= shares_data(&before) || shares_data(&after);
     job->lines = after.lines;
     job->is_new_line = after.is_own;
     job->line_count = after.count;
