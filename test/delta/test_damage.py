@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lost files: how they are found, the condition that tells of them, and the repair."""
 
+import io
 import json
 
+import fastavro
 import files
 from both import ON, SHARED, ids, rows, shared, start
 from lake import refused
@@ -37,6 +39,48 @@ def until_whole(lake, name):
 
 def repair(lake, name, *flags):
     return json.loads(lake.tarn("table", "repair", f"ns.{name}", "-o", "json", *flags))
+
+
+def with_a_deleted_row(lake, name):
+    """The table has the rows 1 and 3, and a delete file for the row 2."""
+    filled(lake, name, [1, 2], [3], properties={"maintenance.enabled": "false"})
+    lake.sql(f"DELETE FROM lake.ns.{name} WHERE id = 2")
+    return lake.table(name)
+
+
+def cut_after_header(path):
+    """What is left is a valid Avro file without records. Returns the whole file."""
+    whole = files.read(path)
+    files.write(path, whole[:whole.index(whole[-16:]) + 16])
+    return whole
+
+
+def test_a_cut_manifest_brings_no_deleted_row_back():
+    lake = shared()
+    table = with_a_deleted_row(lake, "cut_deletes")
+    (path,) = (files.path(each.manifest_path)
+               for each in table.current_snapshot().manifests(table.io) if each.content == 1)
+    whole = cut_after_header(path)
+    with refused("is cut off"):
+        lake.compact("cut_deletes", **{"rewrite-all": True})
+    with refused("is cut off"):
+        lake.call("POST", "/v1/lake/namespaces/ns/tables/cut_deletes/plan", {})
+    files.write(path, whole)
+    lake.compact("cut_deletes", **{"rewrite-all": True})
+    assert ids(lake.as_iceberg("cut_deletes")) == [1, 3]
+
+
+def test_a_cut_manifest_list_is_not_compacted():
+    lake = shared()
+    path = files.path(with_a_deleted_row(lake, "cut_list").current_snapshot().manifest_list)
+    lines, rest = fastavro.reader(io.BytesIO(files.read(path))), io.BytesIO()
+    fastavro.writer(rest, json.loads(lines.metadata["avro.schema"]),
+                    [line for line in lines if line["content"] == 0])
+    files.write(path, rest.getvalue())
+    with refused("may be cut off"):
+        lake.compact("cut_list", **{"rewrite-all": True})
+    lake.set("cut_list", {"maintenance.check-totals": "false"})
+    assert lake.compact("cut_list", **{"rewrite-all": True})["rewritten-data-files"] == 2
 
 
 def test_tags_and_old_snapshots_are_verified():

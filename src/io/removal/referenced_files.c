@@ -295,7 +295,8 @@ static status add_line(void *context, const struct manifest_file *line)
     return add_manifest(referenced, line);
 }
 
-static status check_total(const char *kind, int64_t listed, uint64_t total, struct diag *diag)
+status referenced_files_check_total(const char *kind, int64_t listed, uint64_t total,
+                                    struct diag *diag)
 {
     if ((uint64_t)listed >= total)
         return OK;
@@ -315,9 +316,11 @@ static status add_list(struct referenced_files *referenced, const struct catalog
     referenced->data_files = referenced->delete_files = 0;
     status walked = manifest_list_each(&referenced->list_arena, bytes, add_line, referenced, &diag);
     if (is_ok(walked))
-        walked = check_total("data", referenced->data_files, file->total_data_files, &diag);
+        walked = referenced_files_check_total("data", referenced->data_files,
+                                              file->total_data_files, &diag);
     if (is_ok(walked))
-        walked = check_total("delete", referenced->delete_files, file->total_delete_files, &diag);
+        walked = referenced_files_check_total("delete", referenced->delete_files,
+                                              file->total_delete_files, &diag);
     return settle(referenced, file->location, &diag, walked);
 }
 

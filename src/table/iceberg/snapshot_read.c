@@ -6,6 +6,8 @@
 
 #include "base/id_set.h"
 
+#include <inttypes.h>
+
 enum { FILE_BYTES_MAX = 1 << 30, NOT_COUNTED = -1 };
 static const size_t SCRATCH_BYTES_MAX = (size_t)4 << 30;
 
@@ -128,10 +130,26 @@ status snapshot_read_lines(struct lake_reader *reader, const struct json *snapsh
     return buf_finish(&lines, "the lines of a manifest list", diag);
 }
 
+static status count_live(void *context, const struct manifest_entry *entry)
+{
+    *(uint64_t *)context += entry->status_of != MANIFEST_DELETED;
+    return OK;
+}
+
 status snapshot_read_manifest(struct lake_reader *reader, const struct manifest_file *line,
                               struct arena *arena, struct diag *diag, struct str *out)
 {
-    return reader->read(reader, line->path, FILE_BYTES_MAX, arena, diag, out);
+    uint64_t live = 0;
+    TRY(reader->read(reader, line->path, FILE_BYTES_MAX, arena, diag, out));
+    if ((int64_t)out->size >= line->length_bytes)
+        return OK;
+    TRY(manifest_each_path(arena, *out, count_live, &live, diag));
+    if (!manifest_is_cut(line, *out, live))
+        return OK;
+    return FAIL(diag, INVALID,
+                "the manifest %.*s is cut off: it has %zu of %" PRId64
+                " bytes. Run `tarn table verify`",
+                STR_ARG(str_cut(line->path, 300)), out->size, line->length_bytes);
 }
 
 static status visit_entries(struct data_reader *entries, snapshot_visit *visit, void *context,

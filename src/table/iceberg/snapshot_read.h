@@ -26,7 +26,7 @@ enum { LAKE_EXPECTED_MAX = 32 };
 status snapshot_read_lines(struct lake_reader *reader, const struct json *snapshot,
                            struct arena *arena, struct diag *diag, struct manifest_file **out,
                            size_t *out_count);
-/* Reads one manifest of a snapshot. */
+/* Reads one manifest of a snapshot. INVALID: it is cut off (manifest_is_cut). */
 status snapshot_read_manifest(struct lake_reader *reader, const struct manifest_file *line,
                               struct arena *arena, struct diag *diag, struct str *out);
 /* Calls `visit` for each entry of a manifest, deleted ones too, until `visit` fails. The entries
