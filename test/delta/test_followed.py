@@ -56,6 +56,23 @@ def test_a_second_import_of_a_folder_changes_nothing():
         assert lake.json("import", "--from-folder", f"{lake.root}/twice")["same"] == 1
 
 
+def test_more_tables_than_one_round_looks_at():
+    with start(is_production=False) as lake:
+        deltalake.DeltaTable.create(f"{lake.root}/model", rows().schema)
+        first = files.read(f"{lake.root}/model/_delta_log/{0:020}.json")
+        logs = {f"t{each}": f"{lake.root}/many/ns/t{each}/_delta_log" for each in range(230)}
+        for log in logs.values():
+            files.write(f"{log}/{0:020}.json", first)
+        bring_in(lake, "many")
+        for version in 1, 2:  # the first version makes all tables active
+            for log in logs.values():
+                write_log(f"{log}/{version:020}.json", {"txn": {"appId": "a", "version": version}})
+            for name in logs:
+                lake.until_followed(name, version)
+            lake.catalog.drop_table(f"ns.t{version}")
+            del logs[f"t{version}"]
+
+
 def test_it_is_read_only_and_loses_no_file():
     lake = shared()
     folder = imported(lake, "theirs", rows(1), rows(2))

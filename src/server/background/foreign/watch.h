@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * watch.h - the leader looks for new versions of the Delta logs that tables follow, and makes a
+ * watch.h - the leader looks for new versions of the logs that tables follow, and makes a
  * task for each table that is behind.
  */
 #include "replica/node/node.h"
