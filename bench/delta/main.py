@@ -12,7 +12,6 @@ import statistics
 import subprocess
 import sys
 import time
-import uuid
 from collections.abc import Callable
 from typing import Any
 
@@ -22,10 +21,9 @@ sys.path += [os.path.join(ROOT, each)
 
 import deltalake  # noqa: E402
 import both  # noqa: E402
-import pyarrow.parquet as pq  # noqa: E402
 import runner  # noqa: E402
+from large_log import add_files, make_table  # noqa: E402
 
-PER_COMMIT = 10_000
 MEASURED = ("import os, sys; used = os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ),"
             " 0)[2]; print(used.ru_utime + used.ru_stime, used.ru_maxrss)")
 DELTALAKE = ("import sys, time, deltalake; before = time.process_time(); "
@@ -37,31 +35,6 @@ def report(case: str, metric: str, value: float, unit: str) -> float:
     print(json.dumps({"bench": "delta", "case": case, "metric": metric, "value": round(value, 3),
                       "unit": unit}), file=sys.__stdout__, flush=True)
     return value
-
-
-def add_files(folder: str, count: int) -> list[dict[str, Any]]:
-    """The add actions of new files, which are links to one."""
-    part = f"{uuid.uuid4().hex[:2]}/part-{uuid.uuid4()}"
-    os.makedirs(os.path.dirname(f"{folder}/{part}"), exist_ok=True)
-    names = [f"{part}-{each}.snappy.parquet" for each in range(count)]
-    pq.write_table(both.rows(1, 2, 3), f"{folder}/{names[0]}")
-    for name in names[1:]:
-        os.link(f"{folder}/{names[0]}", f"{folder}/{name}")
-    size = os.path.getsize(f"{folder}/{names[0]}")
-    return [{"add": {"path": name, "size": size, "partitionValues": {}, "dataChange": True,
-                     "modificationTime": int(time.time() * 1000), "stats": json.dumps({
-                         "numRecords": 3, "minValues": {"id": -each, "name": "n0"},
-                         "maxValues": {"id": 3 + each, "name": "n2"},
-                         "nullCount": {"id": 0, "name": 0}})}} for each, name in enumerate(names)]
-
-
-def make_table(folder: str, files: int) -> None:
-    print(f"making a table of {files:,} files", file=sys.stderr)
-    deltalake.DeltaTable.create(folder, both.rows().schema)
-    for version, first in enumerate(range(0, files, PER_COMMIT), 1):
-        with open(f"{folder}/_delta_log/{version:020}.json", "w", encoding="utf-8") as log:
-            log.writelines(json.dumps(each) + "\n"
-                           for each in add_files(folder, min(PER_COMMIT, files - first)))
 
 
 def run(*command: str) -> tuple[list[str], float, float]:

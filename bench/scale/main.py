@@ -25,10 +25,11 @@ from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "test", "scale"))
-sys.path.append(os.path.join(ROOT, "bench", "plan"))
+sys.path += [os.path.join(ROOT, each) for each in ("bench/plan", "bench/delta", "test/delta")]
 
 import java  # noqa: E402
 import large  # noqa: E402
+import leading  # noqa: E402
 import many  # noqa: E402
 import pyarrow as pa  # noqa: E402
 import pyarrow.compute as pc  # noqa: E402
@@ -40,7 +41,7 @@ READ_ALL = ("plan all", "plan one value", "compact --dry-run", "expire a compact
             "orphans --dry-run", "purge")
 REMOVALS = ("compact one changed partition", "expire a compaction", "orphans --dry-run")
 PLANS = ("plan one day", "plan one value", "plan all")
-PARTS = ("large", "meter", "workers", "tables")
+PARTS = ("large", "meter", "workers", "tables", "leader", "follow")
 
 
 def own_mib(process: Any) -> float:
@@ -279,6 +280,10 @@ def main() -> None:
         say("goals", "workers_speedup_2", seconds[0] / seconds[1], "ratio")
     if "tables" in parts:
         many.measure(options.data, options.table_files or options.data, options.tables)
+    if "leader" in parts:
+        leading.busy(options.data, options.files // 10)
+    if "follow" in parts:
+        leading.follow(options.data, options.tables // 100)
 
 
 if __name__ == "__main__":
