@@ -18,7 +18,7 @@ if cmocka_dep.found()
   endforeach
   foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'etcd', 'jobs',
                     'pipelines', 'access', 'command', 'storage', 'net', 'node', 'object_store',
-                    'iceberg', 'parquet', 'writer', 'decode', 'duckdb', 'scan', 'worker',
+                    'iceberg', 'foreign', 'parquet', 'writer', 'decode', 'duckdb', 'scan', 'worker',
                     'background', 'auth', 'recorder', 'usage', 'api', 'cli', 'bench', 'sim']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)

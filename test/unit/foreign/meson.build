@@ -1,0 +1,3 @@
+test('formats', executable('foreign_formats_test', 'formats_test.c',
+    dependencies: [memory_store_dep, hive_dep, cmocka_dep]),
+  suite: 'unit/foreign')
