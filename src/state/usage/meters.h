@@ -10,7 +10,7 @@
 #include "state/catalog/catalog.h"
 #include "state/jobs/jobs.h"
 
-enum { USAGE_DAYS_KEPT = 100, USAGE_REFS_MAX = 8, USAGE_GRAVES_MAX = 8 };
+enum { USAGE_DAYS_KEPT = 100, USAGE_REFS_MAX = 8, USAGE_EXPIRIES_MAX = 8 };
 #define USAGE_DAY_MS UINT64_C(86400000)
 
 /* Why a byte is stored. Each file has the first of these that applies. The numbers are on disk. */
@@ -68,7 +68,8 @@ struct usage_numbers {
     struct usage_share {
         uint64_t of, bytes;
     } refs[USAGE_REFS_MAX];
-    struct usage_share graves[USAGE_GRAVES_MAX]; /* of expired snapshots, by their object's id */
+    struct usage_share
+        expiries[USAGE_EXPIRIES_MAX]; /* of expired snapshots, by their object's id */
     uint64_t nodes;
     uint64_t
         missing; /* files of the current snapshot that the listing lacked, or that are damaged */

@@ -70,7 +70,7 @@ static status make_links(struct table_group *group, struct link **out, size_t *o
 
 static bool stays(const struct link *link)
 {
-    return link != NULL && !link->goes && link->member->hold.rank != RANK_GRAVE;
+    return link != NULL && !link->goes && link->member->hold.rank != RANK_EXPIRED;
 }
 
 static status compare_gone(struct table_group *group, struct link *links, size_t count,
@@ -94,8 +94,8 @@ static status compare_gone(struct table_group *group, struct link *links, size_t
         bool is_older_end = !link->has_child && member->snapshot.ordinal < last_gone;
         if (link->goes)
             add_source(&sources, member, history,
-                       member->hold.rank == RANK_GRAVE ? member->hold
-                                                       : (struct file_reason){RANK_GRAVE, 0});
+                       member->hold.rank == RANK_EXPIRED ? member->hold
+                                                         : (struct file_reason){RANK_EXPIRED, 0});
         else if (stays(link) && (link->is_next_to_gap || is_older_end || group->has_shared_tables))
             add_source(&sources, member, history, history);
     }
@@ -170,19 +170,19 @@ static void apply(struct follow *follow, const struct file_set *file_set)
     change_holder(&numbers->bytes, HOLDER_ORPHANS, taken, 0);
 }
 
-static const struct usage_share *share_of(const struct usage_numbers *numbers, uint64_t grave)
+static const struct usage_share *share_of(const struct usage_numbers *numbers, uint64_t expiry)
 {
-    for (size_t i = 0; i < USAGE_GRAVES_MAX; i++)
-        if (numbers->graves[i].of == grave)
-            return &numbers->graves[i];
+    for (size_t i = 0; i < USAGE_EXPIRIES_MAX; i++)
+        if (numbers->expiries[i].of == expiry)
+            return &numbers->expiries[i];
     return NULL;
 }
 
 static bool has_just_expired(const struct follow *follow, const struct member *member)
 {
-    return member->hold.rank == RANK_GRAVE &&
+    return member->hold.rank == RANK_EXPIRED &&
            share_of(follow->numbers,
-                    BUF_ITEMS(follow->group->graves, uint64_t)[member->hold.owner]) == NULL;
+                    BUF_ITEMS(follow->group->expiries, uint64_t)[member->hold.owner]) == NULL;
 }
 
 /* Each snapshot of the last measure stays or has expired, and the new ones are a line from it. */
@@ -194,7 +194,7 @@ static bool can_follow(struct follow *follow)
     size_t known = 0;
     if (numbers->listed_ms == 0 || numbers->is_unsure != 0 || group->table.is_hive ||
         group->has_shared_tables || group->table.version < numbers->version ||
-        BUF_COUNT(group->graves, uint64_t) > USAGE_GRAVES_MAX ||
+        BUF_COUNT(group->expiries, uint64_t) > USAGE_EXPIRIES_MAX ||
         catalog_heads_hash(&group->refs) != numbers->refs_hash)
         return false;
     for (size_t i = 0; i < BUF_COUNT(group->members, struct member); i++) {
@@ -240,11 +240,11 @@ static status follow_commits(struct follow *follow)
     return OK;
 }
 
-static status follow_graves(struct follow *follow, uint64_t *out_deleted)
+static status follow_expiries(struct follow *follow, uint64_t *out_deleted)
 {
     struct table_group *group = follow->group;
     struct usage_numbers *numbers = follow->numbers;
-    struct usage_share graves[USAGE_GRAVES_MAX] = {{0, 0}};
+    struct usage_share expiries[USAGE_EXPIRIES_MAX] = {{0, 0}};
     struct file_set *file_set = NULL;
     struct link *links;
     size_t count;
@@ -257,17 +257,17 @@ static status follow_graves(struct follow *follow, uint64_t *out_deleted)
         apply(follow, file_set);
         numbers->expirable = 0;
     }
-    for (size_t i = 0; i < USAGE_GRAVES_MAX; i++)
-        *out_deleted += numbers->graves[i].bytes;
-    for (size_t i = 0; i < BUF_COUNT(group->graves, uint64_t); i++) {
-        graves[i].of = BUF_ITEMS(group->graves, uint64_t)[i];
-        const struct usage_share *known = share_of(numbers, graves[i].of);
-        graves[i].bytes = known != NULL ? known->bytes
-                          : any         ? file_set->tallies[AFTER].graves[i]
-                                        : 0;
+    for (size_t i = 0; i < USAGE_EXPIRIES_MAX; i++)
+        *out_deleted += numbers->expiries[i].bytes;
+    for (size_t i = 0; i < BUF_COUNT(group->expiries, uint64_t); i++) {
+        expiries[i].of = BUF_ITEMS(group->expiries, uint64_t)[i];
+        const struct usage_share *known = share_of(numbers, expiries[i].of);
+        expiries[i].bytes = known != NULL ? known->bytes
+                            : any         ? file_set->tallies[AFTER].expiries[i]
+                                          : 0;
         *out_deleted -= known != NULL ? known->bytes : 0;
     }
-    memcpy(numbers->graves, graves, sizeof(graves));
+    memcpy(numbers->expiries, expiries, sizeof(expiries));
     change_holder(&numbers->bytes, HOLDER_DROPPED, *out_deleted, 0);
     return OK;
 }
@@ -306,7 +306,7 @@ status difference_follow(struct table_group *group, struct usage_numbers *number
     if (!*out_follows)
         return OK;
     TRY(follow_commits(&follow));
-    TRY(follow_graves(&follow, out_deleted));
+    TRY(follow_expiries(&follow, out_deleted));
     *out_follows = !follow.is_unsure;
     return follow_versions(&follow);
 }

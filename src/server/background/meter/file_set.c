@@ -20,7 +20,7 @@ static struct file_reason stronger(struct file_reason a, struct file_reason b)
 {
     if (a.rank != b.rank)
         return a.rank < b.rank ? a : b;
-    /* A file goes with the last of its graves, and with none of several refs alone. */
+    /* A file goes with the last of its expiries, and with none of several refs alone. */
     if (a.rank == RANK_REF && a.owner != b.owner)
         return (struct file_reason){RANK_REF, OWNER_MANY};
     return a.owner > b.owner ? a : b;
@@ -38,16 +38,16 @@ void tally_add(struct tally *tally, const struct file_set_file *file, int moment
     static const enum usage_holder holders[] = {
         [RANK_LIVE] = HOLDER_LIVE,         [RANK_REF] = HOLDER_REFS,
         [RANK_HISTORY] = HOLDER_HISTORY,   [RANK_EXPIRABLE] = HOLDER_HISTORY,
-        [RANK_SHARED_TABLE] = HOLDER_LIVE, [RANK_GRAVE] = HOLDER_DROPPED};
+        [RANK_SHARED_TABLE] = HOLDER_LIVE, [RANK_EXPIRED] = HOLDER_DROPPED};
     const struct file_reason hold = file->holds[moment];
     if (hold.rank == RANK_NONE || file->is_others)
         return;
-    bool is_metadata = file->is_metadata && hold.rank != RANK_GRAVE;
+    bool is_metadata = file->is_metadata && hold.rank != RANK_EXPIRED;
     tally->bytes.of[is_metadata ? HOLDER_METADATA : holders[hold.rank]][class_] += bytes;
     tally->expirable += hold.rank == RANK_EXPIRABLE ? bytes : 0;
     tally->outside += file->is_outside ? bytes : 0;
     tally->refs[hold.owner] += hold.rank == RANK_REF && !is_metadata ? bytes : 0;
-    tally->graves[hold.owner] += hold.rank == RANK_GRAVE ? bytes : 0;
+    tally->expiries[hold.owner] += hold.rank == RANK_EXPIRED ? bytes : 0;
 }
 
 /* --- files --- */
@@ -216,7 +216,7 @@ static status tolerate(struct reading *reading, status result, const struct file
     enum status_class class_ = status_class_of(result.code);
     if (class_ != CLASS_NOT_FOUND && class_ != CLASS_INVALID)
         return result;
-    reading->file_set->is_unsure |= stronger(holds[BEFORE], holds[AFTER]).rank != RANK_GRAVE;
+    reading->file_set->is_unsure |= stronger(holds[BEFORE], holds[AFTER]).rank != RANK_EXPIRED;
     reading->file_set->lacks_list |= holds[AFTER].rank == RANK_LIVE;
     diag_reset(reading->group->diag);
     return OK;

@@ -131,9 +131,9 @@ static void keep_shares(const struct table_group *group, const struct tally *tal
         if (least->of == 0 || least->bytes < tally->refs[ref])
             *least = (struct usage_share){ref + 1, tally->refs[ref]};
     }
-    for (size_t i = 0; i < u64_min(BUF_COUNT(group->graves, uint64_t), USAGE_GRAVES_MAX); i++)
-        out->graves[i] =
-            (struct usage_share){BUF_ITEMS(group->graves, uint64_t)[i], tally->graves[i]};
+    for (size_t i = 0; i < u64_min(BUF_COUNT(group->expiries, uint64_t), USAGE_EXPIRIES_MAX); i++)
+        out->expiries[i] =
+            (struct usage_share){BUF_ITEMS(group->expiries, uint64_t)[i], tally->expiries[i]};
 }
 
 status listing_of_table(struct table_group *group, uint64_t now_ms, struct usage_numbers *out)
@@ -197,9 +197,9 @@ static status count_rest(struct catalog_context *context, void *user)
         folder = above;
         rest->files++;
         if (occupant != CATALOG_A_TABLE && occupant != CATALOG_A_PURGE)
-            rest->bytes.of[occupant == CATALOG_A_VIEW    ? HOLDER_METADATA
-                           : occupant == CATALOG_A_GRAVE ? HOLDER_DROPPED
-                                                         : HOLDER_ORPHANS][entry->tier] +=
+            rest->bytes.of[occupant == CATALOG_A_VIEW      ? HOLDER_METADATA
+                           : occupant == CATALOG_AN_EXPIRY ? HOLDER_DROPPED
+                                                           : HOLDER_ORPHANS][entry->tier] +=
                 entry->bytes;
     }
     return OK;

@@ -213,7 +213,7 @@ static status look_at_table(struct catalog_context *context, void *user)
                        (is_named && dropped > 0 && dropped == usage_total(&numbers->bytes));
     visit->is_due =
         visit->must_list ||
-        (is_named && (table->version != numbers->version || numbers->graves[0].of != 0));
+        (is_named && (table->version != numbers->version || numbers->expiries[0].of != 0));
     if (!visit->is_due)
         return OK;
     return table_group_read(&visit->group, context, table->id,
@@ -233,11 +233,11 @@ static uint64_t deleted_between(const struct usage_numbers *before,
                                 const struct usage_numbers *after)
 {
     uint64_t freed = less(before->old_orphans, usage_of_holder(&after->bytes, HOLDER_ORPHANS));
-    for (size_t i = 0; i < USAGE_GRAVES_MAX; i++) {
+    for (size_t i = 0; i < USAGE_EXPIRIES_MAX; i++) {
         bool stays = false;
-        for (size_t k = 0; k < USAGE_GRAVES_MAX; k++)
-            stays |= after->graves[k].of == before->graves[i].of;
-        freed += stays ? 0 : before->graves[i].bytes;
+        for (size_t k = 0; k < USAGE_EXPIRIES_MAX; k++)
+            stays |= after->expiries[k].of == before->expiries[i].of;
+        freed += stays ? 0 : before->expiries[i].bytes;
     }
     return u64_max(freed, less(usage_total(&before->bytes), usage_total(&after->bytes)));
 }

@@ -99,14 +99,14 @@ static status add_relatives(struct table_group *group, struct catalog_context *c
         if (other.is_hive || other.standing == CATALOG_GONE)
             continue;
         if (other.is_expired) {
-            hold.rank = RANK_GRAVE;
-            hold.owner = (uint8_t)u64_min(BUF_COUNT(group->graves, uint64_t), OWNER_MANY);
-            buf_append(&group->graves, &other.id, sizeof(other.id));
+            hold.rank = RANK_EXPIRED;
+            hold.owner = (uint8_t)u64_min(BUF_COUNT(group->expiries, uint64_t), OWNER_MANY);
+            buf_append(&group->expiries, &other.id, sizeof(other.id));
         }
         group->has_shared_tables |= !str_eq(other.uuid, group->table.uuid) || !other.is_expired;
         TRY(add_object(group, context, &other, hold));
     }
-    return buf_finish(&group->graves, "the expired snapshots of a table", group->diag);
+    return buf_finish(&group->expiries, "the expired snapshots of a table", group->diag);
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -164,7 +164,7 @@ static void mark_heads(struct table_group *group)
 status table_group_read(struct table_group *group, struct catalog_context *context, uint64_t id,
                         const struct catalog_ident *name)
 {
-    struct buf *const lists[] = {&group->members, &group->refs,   &group->graves, &group->loose,
+    struct buf *const lists[] = {&group->members, &group->refs,   &group->expiries, &group->loose,
                                  &group->folders, &group->shared, &group->links};
     for (size_t i = 0; i < COUNTOF(lists); i++)
         buf_init(lists[i], group->arena, SIZE_MAX);

@@ -29,13 +29,13 @@ enum rank {
     RANK_HISTORY,
     RANK_EXPIRABLE,
     RANK_SHARED_TABLE, /* another table in the same place */
-    RANK_GRAVE,
+    RANK_EXPIRED,
     RANK_NONE
 };
 enum { OWNER_MANY = 255 };
 struct file_reason {
     uint8_t rank;
-    uint8_t owner; /* the place of a ref among the refs, or of a grave among the graves;
+    uint8_t owner; /* the place of a ref among the refs, or of an expiry among the expiries;
                     * of a shared table: 1 if it is older than the table */
 };
 
@@ -59,14 +59,14 @@ struct table_group {
     struct object_store *store;
     struct buf members; /* the table's own come first, in the order of their commits */
     size_t own_count;
-    uint64_t cut_files; /* live ones that a listing has found shorter than their manifests say */
-    struct buf refs;    /* struct catalog_head */
-    struct buf graves;  /* uint64_t: objects with its expired snapshots, oldest first */
-    struct buf loose;   /* struct loose_file */
-    struct buf folders; /* struct str */
-    struct buf shared;  /* struct str: folders of write.*.path outside these */
-    struct buf links;   /* uint64_t: where else it has files, as sharers.h names it */
-    bool is_alone;      /* no other table lies in its folders */
+    uint64_t cut_files;  /* live ones that a listing has found shorter than their manifests say */
+    struct buf refs;     /* struct catalog_head */
+    struct buf expiries; /* uint64_t: objects with its expired snapshots, oldest first */
+    struct buf loose;    /* struct loose_file */
+    struct buf folders;  /* struct str */
+    struct buf shared;   /* struct str: folders of write.*.path outside these */
+    struct buf links;    /* uint64_t: where else it has files, as sharers.h names it */
+    bool is_alone;       /* no other table lies in its folders */
     bool has_shared_tables;
     bool may_delete;
     uint64_t orphans_older_than_ms; /* `tarn table orphans` would delete those; 0: none */

@@ -116,7 +116,7 @@ status claims__take_for_hive(struct catalog_context *context,
 status claims__is_shared(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                          uint64_t id, struct str folder, bool is_partition, bool *out)
 {
-    const unsigned others = CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS | CLAIMS_GRAVES;
+    const unsigned others = CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS | CLAIMS_EXPIRED;
     struct claims_search search = {context, warehouse->id, others, id, .max = 1};
     struct str path;
 

@@ -10,7 +10,7 @@ enum claims_list {
     CLAIMS_TABLES = 1,
     CLAIMS_VIEWS = 2,
     CLAIMS_GUESTS = 4,
-    CLAIMS_GRAVES = 8,
+    CLAIMS_EXPIRED = 8,
     CLAIMS_LEAVING = 16,
     /* Marks of another user than that of the context's guard. */
     CLAIMS_LEFT = 32, /* files may lie there */

@@ -37,7 +37,7 @@ static status look_at_row(struct claims_search *search, const struct json *row)
                  {CLAIMS_VIEWS, "views", {.kind = CATALOG_OBJECT_VIEW}},
                  {CLAIMS_GUESTS, "guests", {.is_shared_folder = true}},
                  {CLAIMS_HIVE, "hive", {.is_hive = true}},
-                 {CLAIMS_GRAVES, "graves", {.is_expired = true}},
+                 {CLAIMS_EXPIRED, "graves", {.is_expired = true}},
                  {CLAIMS_LEAVING, "leaving", {.is_purging = true}}};
     struct claims_mark mark = claims__mark(search->context, row);
     for (size_t i = 0; i < COUNTOF(lists); i++)
@@ -226,7 +226,7 @@ status claims__overlapping(struct catalog_context *context, uint32_t warehouse,
                            struct claims_owner owner, struct claims_owner **out, size_t *out_count)
 {
     struct around around;
-    TRY(look_around(context, warehouse, owner, CLAIMS_TABLES | CLAIMS_GUESTS | CLAIMS_GRAVES,
+    TRY(look_around(context, warehouse, owner, CLAIMS_TABLES | CLAIMS_GUESTS | CLAIMS_EXPIRED,
                     &around));
     if (around.paths == 0)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
@@ -240,7 +240,7 @@ status claims__purged(struct catalog_context *context, uint32_t warehouse,
                       struct claims_owner owner, struct claims_owner **out, size_t *out_count)
 {
     struct around around;
-    TRY(look_around(context, warehouse, owner, CLAIMS_GRAVES | CLAIMS_LEAVING, &around));
+    TRY(look_around(context, warehouse, owner, CLAIMS_EXPIRED | CLAIMS_LEAVING, &around));
     *out = around.search.found;
     *out_count = around.search.count;
     return OK;

@@ -227,7 +227,7 @@ status borrowing_of_folder(struct catalog_context *context,
                            struct buf *out)
 {
     struct claims_search search = {context, warehouse->id,
-                                   CLAIMS_TABLES | CLAIMS_GUESTS | CLAIMS_GRAVES, .max = SIZE_MAX};
+                                   CLAIMS_TABLES | CLAIMS_GUESTS | CLAIMS_EXPIRED, .max = SIZE_MAX};
     struct str path = str_from_pos(folder, warehouse->location.size);
     TRY(add_around(context, folder, out));
     TRY(claims__look_up(&search, path));

@@ -92,7 +92,7 @@ static status is_aside_at(struct catalog_context *context, uint32_t warehouse,
                           struct claims_owner owner, struct str path, bool *out)
 {
     struct claims_search search = {context, warehouse,
-                                   owner.is_shared_folder ? CLAIMS_GUESTS : CLAIMS_GRAVES,
+                                   owner.is_shared_folder ? CLAIMS_GUESTS : CLAIMS_EXPIRED,
                                    .max = SIZE_MAX};
     bool is_listed = false;
     TRY(owner.is_shared_folder ? claims__look_at_guests(&search, path)

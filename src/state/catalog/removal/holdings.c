@@ -229,12 +229,12 @@ status catalog_occupant_of(struct catalog_context *context,
                            enum catalog_occupant *out, uint64_t *out_table)
 {
     static const enum catalog_occupant occupants[] = {
-        CATALOG_A_TABLE, CATALOG_A_TABLE, CATALOG_A_VIEW, CATALOG_A_PURGE, CATALOG_A_GRAVE};
+        CATALOG_A_TABLE, CATALOG_A_TABLE, CATALOG_A_VIEW, CATALOG_A_PURGE, CATALOG_AN_EXPIRY};
     struct str path = str_from_pos(folder, warehouse->location.size);
     struct claims_search search = {.context = context,
                                    .warehouse = warehouse->id,
                                    .lists = CLAIMS_TABLES | CLAIMS_HIVE | CLAIMS_VIEWS |
-                                            CLAIMS_GRAVES | CLAIMS_LEAVING,
+                                            CLAIMS_EXPIRED | CLAIMS_LEAVING,
                                    .max = SIZE_MAX};
     *out = CATALOG_NOBODY;
     *out_table = 0;

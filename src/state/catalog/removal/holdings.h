@@ -87,7 +87,7 @@ enum catalog_occupant {
     CATALOG_NOBODY,
     CATALOG_A_TABLE,
     CATALOG_A_VIEW,
-    CATALOG_A_GRAVE, /* expired snapshots of a table that is gone */
+    CATALOG_AN_EXPIRY, /* expired snapshots of a table that is gone */
     CATALOG_A_PURGE
 };
 /* Whose a canonical folder is: the innermost location around it decides. Of several tables there
