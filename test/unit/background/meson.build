@@ -28,3 +28,6 @@ test('name_filter', executable('services_name_filter_test', 'name_filter_test.c'
 test('journal', executable('services_journal_test', 'journal_test.c',
     dependencies: [background_dep, cmocka_dep]),
   suite: 'unit/background')
+test('file_set', executable('meter_file_set_test', 'file_set_test.c',
+    dependencies: [memory_store_dep, background_dep, cmocka_dep]),
+  suite: 'unit/background')

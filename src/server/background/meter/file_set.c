@@ -42,6 +42,7 @@ void tally_add(struct tally *tally, const struct file_set_file *file, int moment
     const struct file_reason hold = file->holds[moment];
     if (hold.rank == RANK_NONE || file->is_others)
         return;
+    ASSERT(hold.rank < COUNTOF(holders) && class_ < USAGE_CLASSES);
     bool is_metadata = file->is_metadata && hold.rank != RANK_EXPIRED;
     tally->bytes.of[is_metadata ? HOLDER_METADATA : holders[hold.rank]][class_] += bytes;
     tally->expirable += hold.rank == RANK_EXPIRABLE ? bytes : 0;
@@ -54,6 +55,7 @@ void tally_add(struct tally *tally, const struct file_set_file *file, int moment
 
 static struct file_set_file *slot_of(struct file_set_file *files, size_t capacity, uint64_t hash)
 {
+    ASSERT(hash != 0 && capacity > 0 && (capacity & (capacity - 1)) == 0);
     size_t at = (hash >> 1) & (capacity - 1);
     while (files[at].hash != 0 && files[at].hash != hash)
         at = (at + 1) & (capacity - 1);
@@ -148,6 +150,7 @@ static status add_file(struct file_set *file_set, struct str file, uint64_t byte
     *slot = (struct file_set_file){
         hash.low | 1, bytes, {holds[BEFORE], holds[AFTER]}, is_metadata, place == PLACE_OUTSIDE};
     file_set->file_count++;
+    ASSERT(file_set->file_count < file_set->file_capacity); /* A search ends at a free slot. */
     return OK;
 }
 
