@@ -94,14 +94,16 @@ class Response:
         return f"{self.status} {self.body[:300]!r}"
 
 
-def exchange(address, method, path, body=None, headers=None, timeout_s=60):
-    """One request with the path sent byte for byte as given."""
+def exchange(address, method, path, body=None, headers=None, timeout_s=60, is_nonsense=False):
+    """One request with the path sent byte for byte as given. `is_nonsense`: it has parameters or
+    fields of other routes on purpose."""
     connection = http.client.HTTPConnection(address, timeout=timeout_s)
     try:
         connection.request(method, path, body=body, headers=headers or {})
         answer = connection.getresponse()
         text = answer.read()
-        traffic.check(method, path, body, answer.status, text)
+        if not is_nonsense:
+            traffic.check(method, path, body, answer.status, text)
         return Response(answer.status, answer.headers, text)
     finally:
         connection.close()

@@ -298,7 +298,8 @@ def test_names_that_are_too_long(target):
             for query in QUERIES:
                 method, path = route.split()
                 answer = exchange(target.address, method, f"{path}?{query}={long}",
-                                  json.dumps(body).encode(), {"Content-Type": "application/json"})
+                                  json.dumps(body).encode(), {"Content-Type": "application/json"},
+                                  is_nonsense=True)
                 assert 200 <= answer.status < 500, f"{method} {path}?{query}: {answer}"
 
 

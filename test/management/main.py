@@ -106,7 +106,8 @@ def test_a_generated_client_is_a_worker(lake):
         "mine", queues=["etl"], lease_ms=60_000)).session
     (claimed,) = user("workers.claim_tasks", "mine", body=m.Claim(session)).tasks
     user("workers.complete_task", claimed.id, body=m.Completion(
-        claimed.fence, result={"rows": 2**62 + 1}, log=m.Lines(["first", m.LogLine("second")])))
+        claimed.fence, result={"rows": 2**62 + 1},
+        log=m.LastLines(["first", m.LogLine("second")])))
     assert user("jobs.get_task", task.id).result == {"rows": 2**62 + 1}
     assert {"first", "second"} <= {line.text for line in user("jobs.get_task_log", task.id).lines}
 

@@ -146,8 +146,9 @@ class Program:
         return self.task["input"]
 
     def post(self, route, **body):
+        place = {"from": self.sent} if route in ("sources", "unneeded") else {}
         return self.lake.call("POST", f"{M}/tasks/{self.task['id']}/{route}",
-                              {"fence": self.task["fence"], "from": self.sent} | body)
+                              {"fence": self.task["fence"]} | place | body)
 
     def begin(self):
         self.claim()

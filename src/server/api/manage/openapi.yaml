@@ -1682,7 +1682,7 @@ components:
       required: ["fence"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
-        "log": {"$ref": "#/components/schemas/Lines"}
+        "log": {"$ref": "#/components/schemas/LastLines"}
         "usage": {"type": "string", "description": "tarn's own worker reports its CPU time and requests here."}
         result: {}
     Condition:
@@ -1936,7 +1936,7 @@ components:
       required: ["fence"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
-        "log": {"$ref": "#/components/schemas/Lines"}
+        "log": {"$ref": "#/components/schemas/LastLines"}
         "usage": {"type": "string", "description": "tarn's own worker reports its CPU time and requests here."}
         "error": {"type": "string"}
         error-class: {"type": "string", "x-extensible-enum": ["transient", "conflict", "throttled", "permanent", "yielded"], "description": "Known values are transient, conflict, throttled, permanent, yielded."}
@@ -2156,13 +2156,15 @@ components:
       properties:
         "topic": {"type": "string"}
         partitions: {"type": "array", "items": {"type": "integer", "format": "int64"}}
-    "Lines":
+    LastLines:
       "type": "object"
-      description: "At most 1,000 new lines of a log."
+      description: "The lines that come with the end of an attempt."
       required: ["lines"]
       properties:
         "lines": {"type": "array", "items": {"anyOf": [{"type": "string"}, {"$ref": "#/components/schemas/LogLine"}]}}
         "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
+        "id": {"type": "integer", "format": "int64", "description": "tarn's own worker repeats this value here, and the server ignores it."}
+        "fence": {"type": "integer", "format": "int64", "description": "tarn's own worker repeats this value here, and the server ignores it."}
     LogLine:
       "type": "object"
       description: "A line of a task's log."
