@@ -57,7 +57,9 @@ class Document:
     def object(self, name: str) -> Json:
         fields = dict(self.api.fields(name))
         required = [field for field, row in fields.items() if row.is_required]
+        # Unless more fields are allowed explicitly, Go's generated client refuses new fields.
         return {"type": "object", "description": self.api.objects[name].text,
+                "additionalProperties": True,
                 **({"required": required} if required else {}),
                 "properties": {field: beside(self.schema(row.type), description(row))
                                for field, row in fields.items()}}
@@ -83,8 +85,8 @@ class Document:
         if parameters := list(self.parameters(route)):
             made["parameters"] = parameters
         if route.body:
-            made["requestBody"] = {"required": not route.body.endswith("?"),
-                                   **self.content(route.body.rstrip("?"))}
+            # For an optional body, Go's generated client would send null, which is refused.
+            made["requestBody"] = {"required": True, **self.content(route.body.rstrip("?"))}
         return made | {"responses": {
             route.status: {"description": "Success", **self.content(route.answer)},
             "default": {"$ref": "#/components/responses/Error"}}}

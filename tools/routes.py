@@ -82,6 +82,8 @@ class Api:
             raise ValueError(f"the route {bare[0]} needs an ABOUT row")
         if twice := [name for name in names if names.count(name) > 1]:
             raise ValueError(f"{twice[0]} is defined twice")
+        if taken := [name for name in self.objects if f"New{name}" in self.objects]:
+            raise ValueError(f"a generated Go client needs the name New{taken[0]} for a function")
 
     def _add(self, section: Section, macro: str, words: list[str]) -> None:
         if macro.endswith("ROUTE"):

@@ -64,13 +64,15 @@ def test_each_node_serves_a_valid_document(lake):
     (text,) = {node.ask(node.uri + DOCUMENT, token=lake.token)[1] for node in lake.world.nodes}
     document = yaml.safe_load(text)
     openapi_spec_validator.validate(document)
+    # A generated client would send null for each field that is left out, which removes it.
+    assert "nullable" not in json.dumps(document["components"]["schemas"]["StorageProfile"])
     assert document == traffic.openapi.Document(traffic.routes.Api()).whole()
     assert lake.world.nodes[0].ask(lake.world.nodes[0].uri + DOCUMENT)[0] == 401
 
 
 def test_a_generated_client_grants_and_is_refused(lake):
     m, admin = models(lake), caller(lake, lake.world.admin_token)
-    token = admin("access.create_token", body=m.NewToken(user="analyst"))
+    token = admin("access.create_token", body=m.TokenRequest(user="analyst"))
     analyst = caller(lake, token.token)
     assert analyst("warehouses.list_warehouses").warehouses == []
     grant = m.AccessChange(action="grant", subject="analyst", privileges=["read"],
@@ -102,7 +104,7 @@ def test_a_generated_client_compacts_and_restores_a_table(lake):
 def test_a_generated_client_is_a_worker(lake):
     m, user = models(lake), caller(lake, lake.token)
     (task,) = user("jobs.submit_task", body=m.TaskBatch([m.Work("load", queue="etl")])).tasks
-    session = user("workers.register_worker", body=m.NewWorker(
+    session = user("workers.register_worker", body=m.WorkerRequest(
         "mine", queues=["etl"], lease_ms=60_000)).session
     (claimed,) = user("workers.claim_tasks", "mine", body=m.Claim(session)).tasks
     user("workers.complete_task", claimed.id, body=m.Completion(

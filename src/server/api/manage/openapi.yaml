@@ -78,7 +78,7 @@ security:
       x-access-rule: "WAREHOUSE_CREATE"
       requestBody:
         required: true
-        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewWarehouse"}}}
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WarehouseRequest"}}}
       responses:
         "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Warehouse"}}}}
         default: {"$ref": "#/components/responses/Error"}
@@ -505,7 +505,7 @@ security:
         - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
       requestBody:
         required: true
-        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewWebhook"}}}
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WebhookRequest"}}}
       responses:
         "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/WebhookSecret"}}}}
         default: {"$ref": "#/components/responses/Error"}
@@ -639,7 +639,7 @@ security:
         - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
         - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
       requestBody:
-        required: false
+        required: true
         content: {"application/json": {"schema": {"$ref": "#/components/schemas/Resumption"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Pipeline"}}}}
@@ -959,7 +959,7 @@ security:
       x-access-rule: "WORKER_REGISTER"
       requestBody:
         required: true
-        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewWorker"}}}
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/WorkerRequest"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Worker"}}}}
         default: {"$ref": "#/components/responses/Error"}
@@ -1117,7 +1117,7 @@ security:
       summary: "Creates an administrator. The bearer token comes from the node's data folder."
       x-access-rule: "ACCESS_INIT"
       requestBody:
-        required: false
+        required: true
         content: {"application/json": {"schema": {"$ref": "#/components/schemas/FirstAdministrator"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}}
@@ -1157,7 +1157,7 @@ security:
       x-access-rule: "TOKEN_CREATE"
       requestBody:
         required: true
-        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewToken"}}}
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/TokenRequest"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}}
         default: {"$ref": "#/components/responses/Error"}
@@ -1209,7 +1209,7 @@ security:
       summary: "Lists grants and forbids."
       x-access-rule: "ACCESS_LIST"
       requestBody:
-        required: false
+        required: true
         content: {"application/json": {"schema": {"$ref": "#/components/schemas/GrantQuery"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GrantList"}}}}
@@ -1266,7 +1266,7 @@ security:
       x-access-rule: "WAREHOUSE_CREATE"
       requestBody:
         required: true
-        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewCatalog"}}}
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/CatalogRequest"}}}
       responses:
         "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Catalog"}}}}
         default: {"$ref": "#/components/responses/Error"}
@@ -1315,7 +1315,7 @@ security:
         - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
       requestBody:
         required: true
-        content: {"application/json": {"schema": {"$ref": "#/components/schemas/NewPolicy"}}}
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyRequest"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/PolicyAnswer"}}}}
         default: {"$ref": "#/components/responses/Error"}
@@ -1419,6 +1419,7 @@ components:
     AccessChange:
       "type": "object"
       description: "One change; docs/access-api.md says which fields each action needs."
+      additionalProperties: true
       required: ["action"]
       properties:
         action: {"type": "string", "x-extensible-enum": ["grant", "forbid", "revoke", "unforbid", "revoke-all", "create-role", "drop-role", "add-member", "remove-member", "set-managed", "create-tenant", "drop-tenant", "set-tenant"], "description": "Known values are grant, forbid, revoke, unforbid, revoke-all, create-role, drop-role, add-member, remove-member, set-managed, create-tenant, drop-tenant, set-tenant."}
@@ -1433,6 +1434,7 @@ components:
     AccessChanges:
       "type": "object"
       description: "Changes that are made in one log entry."
+      additionalProperties: true
       required: ["changes"]
       properties:
         changes: {"type": "array", "items": {"$ref": "#/components/schemas/AccessChange"}, "description": "Give at most 10,000 changes, and at most 100 of drop-role and revoke-all."}
@@ -1441,6 +1443,7 @@ components:
     AccessExplanation:
       "type": "object"
       description: "A decision, with the statements that led to it."
+      additionalProperties: true
       required: ["allowed", "reason", "grants"]
       properties:
         allowed: {"type": "boolean"}
@@ -1449,6 +1452,7 @@ components:
     AccessObject:
       "type": "object"
       description: "Something on which privileges are granted."
+      additionalProperties: true
       required: ["type"]
       properties:
         "type": {"type": "string", "x-extensible-enum": ["server", "tenant", "warehouse", "namespace", "table", "view", "keys", "key", "range"], "description": "Known values are server, tenant, warehouse, namespace, table, view, keys, key, range."}
@@ -1459,6 +1463,7 @@ components:
     AccessQuestion:
       "type": "object"
       description: "A question about the caller, or about another subject."
+      additionalProperties: true
       required: ["privilege", "on"]
       properties:
         privilege: {"type": "string"}
@@ -1469,6 +1474,7 @@ components:
     AccessStatus:
       "type": "object"
       description: "The state of access control."
+      additionalProperties: true
       required: ["enabled", "initialized"]
       properties:
         enabled: {"type": "boolean"}
@@ -1476,12 +1482,14 @@ components:
     AccessSwitch:
       "type": "object"
       description: "Whether access control is on."
+      additionalProperties: true
       required: ["enabled"]
       properties:
         enabled: {"type": "boolean"}
     AdminAddress:
       "type": "object"
       description: "The admin port, as it is configured."
+      additionalProperties: true
       required: ["host", "port"]
       properties:
         "host": {"type": "string"}
@@ -1489,6 +1497,7 @@ components:
     Advice:
       "type": "object"
       description: "Whether one kind of maintenance is due, and what it is worth."
+      additionalProperties: true
       required: ["kind", "why", "due", "fewer-files", "work-bytes"]
       properties:
         "kind": {"type": "string"}
@@ -1504,6 +1513,7 @@ components:
     AdviceCost:
       "type": "object"
       description: "What a compaction costs. Money is in the given currency."
+      additionalProperties: true
       required: ["bytes", "cpu-seconds"]
       properties:
         "bytes": {"type": "integer", "format": "int64"}
@@ -1516,6 +1526,7 @@ components:
     AdviceList:
       "type": "object"
       description: "The advice for each kind of maintenance."
+      additionalProperties: true
       required: ["enabled", "advice"]
       properties:
         enabled: {"type": "boolean", "description": "It is false if automatic maintenance is off for the table."}
@@ -1523,6 +1534,7 @@ components:
     AdviceSaving:
       "type": "object"
       description: "What a compaction saves. Money is given only for a cloud's own store."
+      additionalProperties: true
       required: ["requests-per-scan"]
       properties:
         requests-per-scan: {"type": "integer", "format": "int64"}
@@ -1530,6 +1542,7 @@ components:
     ApplicablePolicy:
       "type": "object"
       description: "A policy, and where it comes from."
+      additionalProperties: true
       required: ["name", "policy-type", "inheritable", "version", "inherited", "namespace"]
       properties:
         "name": {"type": "string"}
@@ -1544,12 +1557,14 @@ components:
     ApplicablePolicyList:
       "type": "object"
       description: "The policies that apply to a target."
+      additionalProperties: true
       required: ["applicable-policies"]
       properties:
         applicable-policies: {"type": "array", "items": {"$ref": "#/components/schemas/ApplicablePolicy"}}
     AssignedPartition:
       "type": "object"
       description: "A partition of the reporting task."
+      additionalProperties: true
       required: ["topic", "partition"]
       properties:
         "topic": {"type": "string"}
@@ -1563,6 +1578,7 @@ components:
     AuditPage:
       "type": "object"
       description: "A part of the audit log."
+      additionalProperties: true
       required: ["first", "last", "records"]
       properties:
         "first": {"type": "integer", "format": "int64", "description": "The log keeps the records between these two sequence numbers."}
@@ -1571,6 +1587,7 @@ components:
     AuditRecord:
       "type": "object"
       description: "A change or a refusal; docs/audit.md explains the fields."
+      additionalProperties: true
       required: ["sequence", "index", "time", "operation", "previous", "hash", "outcome"]
       properties:
         sequence: {"type": "integer", "format": "int64"}
@@ -1594,6 +1611,7 @@ components:
     Borrower:
       "type": "object"
       description: "A table that references files of another table."
+      additionalProperties: true
       required: ["id", "revoked", "format"]
       properties:
         "id": {"type": "string"}
@@ -1603,12 +1621,14 @@ components:
     BorrowerList:
       "type": "object"
       description: "The borrowers of a table."
+      additionalProperties: true
       required: ["borrowers"]
       properties:
         borrowers: {"type": "array", "items": {"$ref": "#/components/schemas/Borrower"}}
     Caller:
       "type": "object"
       description: "The identity of a request."
+      additionalProperties: true
       required: ["user", "proof", "subjects"]
       properties:
         "user": {"type": "string", "nullable": true, "description": "It is null for a client without credentials while access control is off."}
@@ -1619,6 +1639,7 @@ components:
     Catalog:
       "type": "object"
       description: "A warehouse in Polaris's format."
+      additionalProperties: true
       required: ["name", "properties"]
       properties:
         "name": {"type": "string"}
@@ -1628,12 +1649,21 @@ components:
     CatalogList:
       "type": "object"
       description: "The warehouses that the caller sees."
+      additionalProperties: true
       required: ["catalogs"]
       properties:
         catalogs: {"type": "array", "items": {"$ref": "#/components/schemas/Catalog"}}
+    CatalogRequest:
+      "type": "object"
+      description: "A warehouse to create."
+      additionalProperties: true
+      required: ["catalog"]
+      properties:
+        catalog: {"$ref": "#/components/schemas/Catalog"}
     CatalogStorage:
       "type": "object"
       description: "A storage profile in Polaris's format."
+      additionalProperties: true
       properties:
         storageType: {"type": "string", "description": "It follows from the location, so a request's value is ignored."}
         allowedLocations: {"type": "array", "items": {"type": "string"}, "description": "Tables always lie below the base location, so a request's value is ignored."}
@@ -1646,12 +1676,14 @@ components:
     ChangeCount:
       "type": "object"
       description: "How many changes had an effect."
+      additionalProperties: true
       required: ["changed"]
       properties:
         changed: {"type": "integer", "format": "int64"}
     Checkpoint:
       "type": "object"
       description: "How far a task has come."
+      additionalProperties: true
       required: ["fence"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
@@ -1660,6 +1692,7 @@ components:
     "Claim":
       "type": "object"
       description: "A worker's request for tasks."
+      additionalProperties: true
       required: ["session"]
       properties:
         session: {"type": "integer", "format": "int64"}
@@ -1669,6 +1702,7 @@ components:
     ClassPrices:
       "type": "object"
       description: "The prices of one storage class."
+      additionalProperties: true
       required: ["gib-month", "read-gib", "move-1000", "least-bytes", "least-days"]
       properties:
         gib-month: {"type": "number", "format": "double"}
@@ -1679,6 +1713,7 @@ components:
     Completion:
       "type": "object"
       description: "The successful end of a task."
+      additionalProperties: true
       required: ["fence"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
@@ -1688,6 +1723,7 @@ components:
     Condition:
       "type": "object"
       description: "Something that the cluster cannot do at present."
+      additionalProperties: true
       required: ["fault", "node", "subject", "summary", "severity", "advice", "evidence", "page"]
       properties:
         "fault": {"type": "string", "description": "It names the kind of condition."}
@@ -1704,6 +1740,7 @@ components:
     ConditionList:
       "type": "object"
       description: "The conditions that concern the caller."
+      additionalProperties: true
       required: ["conditions", "complete"]
       properties:
         conditions: {"type": "array", "items": {"$ref": "#/components/schemas/Condition"}}
@@ -1711,6 +1748,7 @@ components:
     CostDay:
       "type": "object"
       description: "The costs of one day."
+      additionalProperties: true
       required: ["day", "time-ms", "bytes", "cost", "storage"]
       properties:
         "day": {"type": "string"}
@@ -1721,6 +1759,7 @@ components:
     CostGroup:
       "type": "object"
       description: "The costs of a table, or of another group."
+      additionalProperties: true
       required: ["name", "bytes", "holders", "classes", "cost", "storage", "work", "reads", "nodes", "storage-a-month", "saved-a-month", "basis", "tables", "tables-not-measured", "cpu-ms", "gpu-ms", "store-reads", "store-writes", "loads", "scans", "scanned-bytes", "deleted-bytes", "moved-bytes", "reads-a-month"]
       properties:
         "name": {"type": "string"}
@@ -1752,6 +1791,7 @@ components:
     CostReport:
       "type": "object"
       description: "The same report as `tarn cost report -o json` prints."
+      additionalProperties: true
       required: ["currency", "prices-of", "from", "until", "total", "groups", "days", "savings", "savings-count", "savings-a-month"]
       properties:
         currency: {"type": "string"}
@@ -1770,6 +1810,7 @@ components:
     CostRest:
       "type": "object"
       description: "The costs of the groups beyond pageSize."
+      additionalProperties: true
       required: ["groups", "bytes", "holders", "classes", "cost", "storage", "work", "reads", "nodes", "storage-a-month", "saved-a-month", "basis", "tables", "tables-not-measured", "cpu-ms", "gpu-ms", "store-reads", "store-writes", "loads", "scans", "scanned-bytes", "deleted-bytes", "moved-bytes", "reads-a-month"]
       properties:
         groups: {"type": "integer", "format": "int64"}
@@ -1799,6 +1840,7 @@ components:
     CostSums:
       "type": "object"
       description: "Use and money over the days of a report."
+      additionalProperties: true
       required: ["bytes", "holders", "classes", "cost", "storage", "work", "reads", "nodes", "storage-a-month", "saved-a-month", "basis", "tables", "tables-not-measured", "cpu-ms", "gpu-ms", "store-reads", "store-writes", "loads", "scans", "scanned-bytes", "deleted-bytes", "moved-bytes", "reads-a-month"]
       properties:
         "bytes": {"type": "integer", "format": "int64", "description": "It is the size on the last day."}
@@ -1827,6 +1869,7 @@ components:
     DeleteProfile:
       "type": "object"
       description: "Whether dropped tables and views can be restored."
+      additionalProperties: true
       required: ["type"]
       properties:
         "type": {"type": "string", "x-extensible-enum": ["soft", "hard"], "description": "Known values are soft, hard."}
@@ -1834,6 +1877,7 @@ components:
     Deletion:
       "type": "object"
       description: "A decision to delete files."
+      additionalProperties: true
       required: ["reason"]
       properties:
         reason: {"type": "string", "x-extensible-enum": ["purge", "expiry", "orphan", "old-metadata", "delta-log", "hive-drop", "hive-rename"], "description": "Known values are purge, expiry, orphan, old-metadata, delta-log, hive-drop, hive-rename."}
@@ -1846,6 +1890,7 @@ components:
     DeltaLog:
       "type": "object"
       description: "How far a Delta log reaches."
+      additionalProperties: true
       required: ["table-uuid", "version", "snapshot-id", "written-version"]
       properties:
         table-uuid: {"type": "string"}
@@ -1855,6 +1900,7 @@ components:
     DoneTask:
       "type": "object"
       description: "A task that a worker has done."
+      additionalProperties: true
       required: ["id", "fence"]
       properties:
         "id": {"type": "integer", "format": "int64"}
@@ -1863,6 +1909,7 @@ components:
     Dropped:
       "type": "object"
       description: "A dropped table or view."
+      additionalProperties: true
       required: ["id", "warehouse-id", "type", "namespace", "name", "deleted-at", "expiration-date", "purge", "expired-snapshots"]
       properties:
         "id": {"type": "string"}
@@ -1877,6 +1924,7 @@ components:
     DroppedList:
       "type": "object"
       description: "A page of dropped objects."
+      additionalProperties: true
       required: ["tabulars", "next-page-token"]
       properties:
         tabulars: {"type": "array", "items": {"$ref": "#/components/schemas/Dropped"}}
@@ -1884,6 +1932,7 @@ components:
     DroppedTarget:
       "type": "object"
       description: "A dropped object. Give both namespace and name to restore it under a new name."
+      additionalProperties: true
       required: ["id"]
       properties:
         "id": {"type": "string"}
@@ -1893,18 +1942,21 @@ components:
     DroppedTargets:
       "type": "object"
       description: "At most 1,000 dropped objects."
+      additionalProperties: true
       required: ["targets"]
       properties:
         targets: {"type": "array", "items": {"$ref": "#/components/schemas/DroppedTarget"}}
     ErrorAnswer:
       "type": "object"
       description: "The body of every answer with a status of 400 or higher."
+      additionalProperties: true
       required: ["error"]
       properties:
         "error": {"$ref": "#/components/schemas/ErrorDetail"}
     ErrorDetail:
       "type": "object"
       description: "An error in the format of Iceberg's REST protocol."
+      additionalProperties: true
       required: ["message", "type", "code"]
       properties:
         message: {"type": "string", "description": "It says what happened."}
@@ -1913,6 +1965,7 @@ components:
     EventFilter:
       "type": "object"
       description: "Which events are sent. The lists are the same as in a request to the change feed."
+      additionalProperties: true
       properties:
         operation-types: {"type": "array", "items": {"type": "string"}}
         object-types: {"type": "array", "items": {"type": "string"}}
@@ -1921,6 +1974,7 @@ components:
     FailedAttempt:
       "type": "object"
       description: "An attempt that has failed."
+      additionalProperties: true
       required: ["attempt", "fence", "started-ms", "ended-ms", "worker", "error-class", "error"]
       properties:
         attempt: {"type": "integer", "format": "int64"}
@@ -1933,6 +1987,7 @@ components:
     Failure:
       "type": "object"
       description: "The failure of an attempt."
+      additionalProperties: true
       required: ["fence"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
@@ -1944,6 +1999,7 @@ components:
     FencedLines:
       "type": "object"
       description: "New lines of the task in the path."
+      additionalProperties: true
       required: ["fence", "lines"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
@@ -1952,6 +2008,7 @@ components:
     FileExplanation:
       "type": "object"
       description: "What tarn knows about a file."
+      additionalProperties: true
       required: ["path", "found"]
       properties:
         "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
@@ -1964,12 +2021,14 @@ components:
     FilePath:
       "type": "object"
       description: "A file or a folder in a warehouse."
+      additionalProperties: true
       required: ["path"]
       properties:
         "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
     FileQuestion:
       "type": "object"
       description: "A question about a file."
+      additionalProperties: true
       required: ["path"]
       properties:
         "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
@@ -1978,6 +2037,7 @@ components:
     FileUser:
       "type": "object"
       description: "A table that references a file."
+      additionalProperties: true
       required: ["id", "state"]
       properties:
         "id": {"type": "string"}
@@ -1987,6 +2047,7 @@ components:
     FirstAdministrator:
       "type": "object"
       description: "The administrator to create."
+      additionalProperties: true
       properties:
         "name": {"type": "string", "description": "The default is admin."}
         enabled: {"type": "boolean", "description": "False leaves access control off. A recovery ignores this field."}
@@ -1995,6 +2056,7 @@ components:
     FocusColumn:
       "type": "object"
       description: "A field of an Iceberg schema."
+      additionalProperties: true
       required: ["id", "name", "type", "required"]
       properties:
         "id": {"type": "integer", "format": "int64"}
@@ -2004,6 +2066,7 @@ components:
     FocusColumns:
       "type": "object"
       description: "The columns of exported charges."
+      additionalProperties: true
       required: ["today", "columns"]
       properties:
         "today": {"type": "string"}
@@ -2011,6 +2074,7 @@ components:
     FocusPage:
       "type": "object"
       description: "A page of exported charges."
+      additionalProperties: true
       required: ["until", "rows"]
       properties:
         "until": {"type": "string"}
@@ -2019,6 +2083,7 @@ components:
     GoneTopic:
       "type": "object"
       description: "A deleted topic of a pattern."
+      additionalProperties: true
       required: ["topic"]
       properties:
         "topic": {"type": "string"}
@@ -2026,6 +2091,7 @@ components:
     GrantCondition:
       "type": "object"
       description: "When a statement applies."
+      additionalProperties: true
       properties:
         "from": {"type": "string"}
         "until": {"type": "string"}
@@ -2035,6 +2101,7 @@ components:
     GrantList:
       "type": "object"
       description: "Grants and forbids."
+      additionalProperties: true
       required: ["grants"]
       properties:
         grants: {"type": "array", "items": {"$ref": "#/components/schemas/Statement"}}
@@ -2042,12 +2109,14 @@ components:
     GrantQuery:
       "type": "object"
       description: "Which statements to list."
+      additionalProperties: true
       properties:
         "on": {"$ref": "#/components/schemas/AccessObject"}
         subject: {"type": "string"}
     Heartbeat:
       "type": "object"
       description: "A worker's sign of life."
+      additionalProperties: true
       required: ["session"]
       properties:
         session: {"type": "integer", "format": "int64"}
@@ -2056,6 +2125,7 @@ components:
     Identifier:
       "type": "object"
       description: "The name of an object in a warehouse."
+      additionalProperties: true
       required: ["namespace", "name"]
       properties:
         namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
@@ -2063,6 +2133,7 @@ components:
     "Info":
       "type": "object"
       description: "The server."
+      additionalProperties: true
       required: ["server", "version", "default-warehouse", "bootstrapped"]
       properties:
         server: {"type": "string"}
@@ -2072,6 +2143,7 @@ components:
     Issuer:
       "type": "object"
       description: "What a client needs to log in at an identity provider."
+      additionalProperties: true
       required: ["name", "issuer", "client-id", "scope"]
       properties:
         "name": {"type": "string"}
@@ -2085,12 +2157,14 @@ components:
     IssuerList:
       "type": "object"
       description: "The identity providers."
+      additionalProperties: true
       required: ["issuers"]
       properties:
         issuers: {"type": "array", "items": {"$ref": "#/components/schemas/Issuer"}}
     "Job":
       "type": "object"
       description: "A job. Fields that are 0, false or empty are left out."
+      additionalProperties: true
       required: ["name", "kind"]
       properties:
         "name": {"type": "string"}
@@ -2121,6 +2195,7 @@ components:
     JobDefinition:
       "type": "object"
       description: "Work, and when it is due."
+      additionalProperties: true
       required: ["name", "kind"]
       properties:
         "name": {"type": "string"}
@@ -2145,6 +2220,7 @@ components:
     JobList:
       "type": "object"
       description: "A page of jobs."
+      additionalProperties: true
       required: ["jobs", "next-page-token"]
       properties:
         "jobs": {"type": "array", "items": {"$ref": "#/components/schemas/Job"}}
@@ -2152,6 +2228,7 @@ components:
     KnownTopic:
       "type": "object"
       description: "The partitions of a topic that any task reads."
+      additionalProperties: true
       required: ["topic", "partitions"]
       properties:
         "topic": {"type": "string"}
@@ -2159,6 +2236,7 @@ components:
     LastLines:
       "type": "object"
       description: "The lines that come with the end of an attempt."
+      additionalProperties: true
       required: ["lines"]
       properties:
         "lines": {"type": "array", "items": {"anyOf": [{"type": "string"}, {"$ref": "#/components/schemas/LogLine"}]}}
@@ -2168,6 +2246,7 @@ components:
     LogLine:
       "type": "object"
       description: "A line of a task's log."
+      additionalProperties: true
       required: ["text"]
       properties:
         "text": {"type": "string"}
@@ -2176,73 +2255,15 @@ components:
     MissingChanges:
       "type": "object"
       description: "The number of changes in one snapshot of the table of rejected messages."
+      additionalProperties: true
       required: ["changes", "snapshot"]
       properties:
         changes: {"type": "integer", "format": "int64"}
         snapshot: {"type": "integer", "format": "int64"}
-    NewCatalog:
-      "type": "object"
-      description: "A warehouse to create."
-      required: ["catalog"]
-      properties:
-        catalog: {"$ref": "#/components/schemas/Catalog"}
-    NewPolicy:
-      "type": "object"
-      description: "A policy to create."
-      required: ["name", "type"]
-      properties:
-        "name": {"type": "string"}
-        "type": {"type": "string", "description": "An example is system.data-compaction."}
-        description: {"type": "string"}
-        content: {"type": "string", "description": "It is a JSON document in a string."}
-    NewToken:
-      "type": "object"
-      description: "A token to create."
-      required: ["user"]
-      properties:
-        "user": {"type": "string"}
-        lifetime-seconds: {"type": "integer", "format": "int64"}
-        description: {"type": "string"}
-    NewWarehouse:
-      "type": "object"
-      description: "A warehouse to create. It needs one of the two names."
-      properties:
-        "name": {"type": "string"}
-        warehouse-name: {"type": "string", "description": "Lakekeeper's clients send this field instead of name."}
-        location: {"type": "string", "description": "It begins with file://, s3://, gs:// or abfss://."}
-        storage: {"allOf": [{"$ref": "#/components/schemas/StorageProfile"}], "nullable": true}
-        delete-profile: {"$ref": "#/components/schemas/DeleteProfile"}
-        publish: {"type": "string", "x-extensible-enum": ["sync", "async"], "description": "It says whether a commit waits until its metadata file is written. Known values are sync, async."}
-        scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
-        metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
-        layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
-        shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
-        delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
-        protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
-    NewWebhook:
-      "type": "object"
-      description: "A webhook to create."
-      required: ["name", "url"]
-      properties:
-        "name": {"type": "string"}
-        "url": {"type": "string"}
-        filter: {"allOf": [{"$ref": "#/components/schemas/EventFilter"}], "nullable": true}
-        allow-private-endpoint: {"type": "boolean"}
-        secret: {"type": "string", "description": "It is whsec_ and base64. Without it, tarn makes a secret."}
-    NewWorker:
-      "type": "object"
-      description: "What a worker offers."
-      required: ["name"]
-      properties:
-        "name": {"type": "string"}
-        queues: {"type": "array", "items": {"type": "string"}}
-        labels: {"type": "object", "additionalProperties": {"type": "string"}}
-        capacity: {"$ref": "#/components/schemas/Resources"}
-        lease-ms: {"type": "integer", "format": "int64"}
-        topology: {"description": "It describes the GPUs and their links; see docs/gpus.md."}
     Ownership:
       "type": "object"
       description: "Whether the cluster owns a warehouse."
+      additionalProperties: true
       required: ["owned", "imported-tables"]
       properties:
         "owned": {"type": "boolean"}
@@ -2251,6 +2272,7 @@ components:
     PartitionOffset:
       "type": "object"
       description: "Where a partition is read next."
+      additionalProperties: true
       required: ["topic", "partition"]
       properties:
         "topic": {"type": "string"}
@@ -2260,6 +2282,7 @@ components:
     PartitionProgress:
       "type": "object"
       description: "How far a partition has been read."
+      additionalProperties: true
       required: ["topic", "partition", "task", "end", "lag", "messages-per-s", "bytes-per-s", "timestamp-ms"]
       properties:
         "topic": {"type": "string"}
@@ -2278,6 +2301,7 @@ components:
     PartitionRange:
       "type": "object"
       description: "The offsets that a broker has."
+      additionalProperties: true
       required: ["topic", "partition", "first", "end"]
       properties:
         "topic": {"type": "string"}
@@ -2291,6 +2315,7 @@ components:
     Pipeline:
       "type": "object"
       description: "A pipeline and its progress."
+      additionalProperties: true
       required: ["name", "id", "definition", "has-secrets", "replay-wanted", "state", "commits", "messages", "rows", "rejected", "bytes", "missing-changes", "lag", "messages-per-s", "bytes-per-s", "lag-is-known", "last-commit-ms", "freshness-ms", "history", "partitions", "tasks"]
       properties:
         "name": {"type": "string"}
@@ -2325,6 +2350,7 @@ components:
     PipelineAssignment:
       "type": "object"
       description: "What a worker is to read."
+      additionalProperties: true
       required: ["id", "replay", "known", "partitions"]
       properties:
         "id": {"type": "integer", "format": "int64"}
@@ -2336,6 +2362,7 @@ components:
     PipelineDefinition:
       "type": "object"
       description: "What a pipeline reads and writes; docs/streams.md explains the fields and their defaults."
+      additionalProperties: true
       required: ["name", "brokers", "table", "namespace"]
       properties:
         "name": {"type": "string"}
@@ -2385,12 +2412,14 @@ components:
     PipelineList:
       "type": "object"
       description: "The pipelines of a warehouse."
+      additionalProperties: true
       required: ["pipelines"]
       properties:
         pipelines: {"type": "array", "items": {"$ref": "#/components/schemas/Pipeline"}}
     PipelineQuestion:
       "type": "object"
       description: "Why a pipeline is blocked."
+      additionalProperties: true
       required: ["kind"]
       properties:
         "kind": {"type": "string", "x-extensible-enum": ["truncated", "topic-changed", "cluster-changed", "table-changed", "deletes-missed", "key-changed", "rejected"], "description": "Known values are truncated, topic-changed, cluster-changed, table-changed, deletes-missed, key-changed, rejected."}
@@ -2403,6 +2432,7 @@ components:
     PipelineReport:
       "type": "object"
       description: "What a worker has seen; docs/streams-api.md explains the protocol."
+      additionalProperties: true
       required: ["task", "fence"]
       properties:
         "task": {"type": "integer", "format": "int64"}
@@ -2418,6 +2448,7 @@ components:
     PipelineSecrets:
       "type": "object"
       description: "The secrets of a pipeline. Only its own tasks can read them."
+      additionalProperties: true
       properties:
         sasl-password: {"type": "string"}
         client-key: {"type": "string"}
@@ -2428,6 +2459,7 @@ components:
     PipelineTable:
       "type": "object"
       description: "What earlier tasks have stored about a table."
+      additionalProperties: true
       properties:
         "table": {"type": "string"}
         source: {"type": "string"}
@@ -2444,6 +2476,7 @@ components:
     PipelineTask:
       "type": "object"
       description: "One task of a pipeline."
+      additionalProperties: true
       required: ["slot", "task", "state", "worker"]
       properties:
         "slot": {"type": "integer", "format": "int64"}
@@ -2455,6 +2488,7 @@ components:
     Policy:
       "type": "object"
       description: "A maintenance policy in Apache Polaris's format."
+      additionalProperties: true
       required: ["name", "policy-type", "inheritable", "version"]
       properties:
         "name": {"type": "string"}
@@ -2466,24 +2500,38 @@ components:
     PolicyAnswer:
       "type": "object"
       description: "One policy."
+      additionalProperties: true
       required: ["policy"]
       properties:
         policy: {"$ref": "#/components/schemas/Policy"}
     PolicyMapping:
       "type": "object"
       description: "Where a policy is attached."
+      additionalProperties: true
       required: ["target"]
       properties:
         target: {"$ref": "#/components/schemas/PolicyTarget"}
     PolicyNames:
       "type": "object"
       description: "The names of policies."
+      additionalProperties: true
       required: ["identifiers"]
       properties:
         identifiers: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}}
+    PolicyRequest:
+      "type": "object"
+      description: "A policy to create."
+      additionalProperties: true
+      required: ["name", "type", "content"]
+      properties:
+        "name": {"type": "string"}
+        "type": {"type": "string", "description": "An example is system.data-compaction."}
+        content: {"type": "string", "description": "It is a JSON document in a string."}
+        description: {"type": "string"}
     PolicyTarget:
       "type": "object"
       description: "A warehouse, a namespace or a table."
+      additionalProperties: true
       required: ["type"]
       properties:
         "type": {"type": "string", "x-extensible-enum": ["catalog", "namespace", "table-like"], "description": "Known values are catalog, namespace, table-like."}
@@ -2491,6 +2539,7 @@ components:
     PolicyUpdate:
       "type": "object"
       description: "A change of a policy."
+      additionalProperties: true
       required: ["current-policy-version"]
       properties:
         current-policy-version: {"type": "integer", "format": "int64"}
@@ -2499,12 +2548,14 @@ components:
     PoolSize:
       "type": "object"
       description: "The capacity of a pool."
+      additionalProperties: true
       required: ["capacity"]
       properties:
         capacity: {"type": "integer", "format": "int64"}
     PriceSheet:
       "type": "object"
       description: "The prices of all reports."
+      additionalProperties: true
       required: ["date", "currency", "cpu-hour", "gpu-hour", "node-hour", "disk-gib-month", "stores"]
       properties:
         "date": {"type": "string"}
@@ -2517,6 +2568,7 @@ components:
     PrivilegeOnObject:
       "type": "object"
       description: "A privilege on an object."
+      additionalProperties: true
       required: ["privilege", "on"]
       properties:
         privilege: {"type": "string"}
@@ -2524,12 +2576,14 @@ components:
     Protection:
       "type": "object"
       description: "Whether a drop is refused."
+      additionalProperties: true
       required: ["protected"]
       properties:
         protected: {"type": "boolean"}
     "Purge":
       "type": "object"
       description: "The removal of one dropped object."
+      additionalProperties: true
       required: ["id", "type", "step", "purge", "position", "removed-files", "has-left-files"]
       properties:
         "id": {"type": "string"}
@@ -2542,18 +2596,21 @@ components:
     PurgeList:
       "type": "object"
       description: "The removals that have not ended."
+      additionalProperties: true
       required: ["purges"]
       properties:
         purges: {"type": "array", "items": {"$ref": "#/components/schemas/Purge"}}
     Receipt:
       "type": "object"
       description: "How many files the leader has taken so far."
+      additionalProperties: true
       required: ["received"]
       properties:
         received: {"type": "integer", "format": "int64"}
     RejectionReason:
       "type": "object"
       description: "Why messages were rejected."
+      additionalProperties: true
       properties:
         "text": {"type": "string", "description": "It is one example."}
         "count": {"type": "integer", "format": "int64"}
@@ -2561,6 +2618,7 @@ components:
     Resources:
       "type": "object"
       description: "What a task needs, or what a worker has."
+      additionalProperties: true
       properties:
         cpu-milli: {"type": "integer", "format": "int64"}
         memory-mib: {"type": "integer", "format": "int64"}
@@ -2569,6 +2627,7 @@ components:
     RestoredPath:
       "type": "object"
       description: "A path that is protected against deletion."
+      additionalProperties: true
       required: ["path"]
       properties:
         "path": {"type": "string", "description": "It is a whole URL, such as s3://lake/shop/orders/data/a.parquet."}
@@ -2577,6 +2636,7 @@ components:
     RestoredPathList:
       "type": "object"
       description: "A page of restored paths."
+      additionalProperties: true
       required: ["paths", "next-page-token"]
       properties:
         "paths": {"type": "array", "items": {"$ref": "#/components/schemas/RestoredPath"}}
@@ -2584,12 +2644,14 @@ components:
     Resumption:
       "type": "object"
       description: "How a pipeline continues."
+      additionalProperties: true
       properties:
         "from": {"type": "string", "x-extensible-enum": ["earliest", "latest", "same", "reject", "filled"], "description": "It answers a question. The value filled only clears the list unfilled. Known values are earliest, latest, same, reject, filled."}
         offsets: {"type": "array", "items": {"$ref": "#/components/schemas/PartitionOffset"}}
     Revocation:
       "type": "object"
       description: "Whether files are kept for a borrower."
+      additionalProperties: true
       required: ["id", "revoked"]
       properties:
         "id": {"type": "string"}
@@ -2597,6 +2659,7 @@ components:
     Rewind:
       "type": "object"
       description: "How far to go back. Give exactly one of the first three fields."
+      additionalProperties: true
       properties:
         to-snapshot: {"description": "It is a snapshot id, as an integer or a string."}
         to-time-ms: {"type": "integer", "format": "int64"}
@@ -2605,6 +2668,7 @@ components:
     "Role":
       "type": "object"
       description: "A role."
+      additionalProperties: true
       required: ["name", "members"]
       properties:
         "name": {"type": "string"}
@@ -2612,12 +2676,14 @@ components:
     RoleList:
       "type": "object"
       description: "The roles that the caller may see."
+      additionalProperties: true
       required: ["roles"]
       properties:
         "roles": {"type": "array", "items": {"$ref": "#/components/schemas/Role"}}
     Saving:
       "type": "object"
       description: "A command that would save money."
+      additionalProperties: true
       required: ["kind", "warehouse", "table", "why", "command", "bytes", "saves-a-month"]
       properties:
         "kind": {"type": "string"}
@@ -2630,6 +2696,7 @@ components:
     Source:
       "type": "object"
       description: "A file that references other files."
+      additionalProperties: true
       required: ["location", "type", "needed"]
       properties:
         location: {"type": "string"}
@@ -2640,6 +2707,7 @@ components:
     SourceList:
       "type": "object"
       description: "A page of manifest lists and manifests."
+      additionalProperties: true
       required: ["sources", "next"]
       properties:
         sources: {"type": "array", "items": {"$ref": "#/components/schemas/Source"}}
@@ -2647,6 +2715,7 @@ components:
     SourcesRequest:
       "type": "object"
       description: "A position in an exchange of docs/unneeded-files.md."
+      additionalProperties: true
       required: ["fence", "from"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
@@ -2654,6 +2723,7 @@ components:
     Statement:
       "type": "object"
       description: "A grant or a forbid."
+      additionalProperties: true
       required: ["effect", "subject", "privileges", "on"]
       properties:
         effect: {"type": "string", "x-extensible-enum": ["grant", "forbid"], "description": "Known values are grant, forbid."}
@@ -2664,36 +2734,38 @@ components:
         condition: {"$ref": "#/components/schemas/GrantCondition"}
     StorageProfile:
       "type": "object"
-      description: "How tarn reaches a store; docs/storage.md explains the fields. In an update, null removes a field."
+      description: "How tarn reaches a store; docs/storage.md explains the fields. In a hand-written update, null removes a field."
+      additionalProperties: true
       properties:
-        credentials: {"type": "string", "x-extensible-enum": ["none", "static", "sts", "sas", "downscope"], "nullable": true, "description": "It says which credentials the clients get. Known values are none, static, sts, sas, downscope."}
-        endpoint: {"type": "string", "nullable": true}
-        read-only: {"type": "boolean", "nullable": true}
-        allow-private-endpoint: {"type": "boolean", "nullable": true}
-        access-key-id: {"type": "string", "nullable": true, "description": "Use it with S3 or Google Cloud Storage."}
-        sts-endpoint: {"type": "string", "nullable": true, "description": "Use it with S3 or Google Cloud Storage."}
-        region: {"type": "string", "nullable": true, "description": "Use it with S3."}
-        role-arn: {"type": "string", "nullable": true, "description": "Use it with S3."}
-        external-id: {"type": "string", "nullable": true, "description": "Use it with S3."}
-        storage-class: {"type": "string", "nullable": true, "description": "Use it with S3."}
-        "sse": {"type": "string", "nullable": true, "description": "Use it with S3."}
-        kms-key-id: {"type": "string", "nullable": true, "description": "Use it with S3."}
-        path-style: {"type": "boolean", "nullable": true, "description": "Use it with S3."}
-        remote-signing: {"type": "boolean", "nullable": true, "description": "Use it with S3."}
-        "tags": {"type": "object", "additionalProperties": {"type": "string"}, "nullable": true, "description": "Use it with S3."}
-        client-email: {"type": "string", "nullable": true, "description": "Use it with Google Cloud Storage."}
-        token-uri: {"type": "string", "nullable": true, "description": "Use it with Google Cloud Storage."}
-        account: {"type": "string", "nullable": true, "description": "Use it with Azure."}
-        secret-access-key: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
-        session-token: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
-        private-key-id: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
-        private-key: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
-        access-token: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
-        account-key: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
-        sas-token: {"type": "string", "nullable": true, "description": "No answer contains this secret."}
+        credentials: {"type": "string", "x-extensible-enum": ["none", "static", "sts", "sas", "downscope"], "description": "It says which credentials the clients get. Known values are none, static, sts, sas, downscope."}
+        endpoint: {"type": "string"}
+        read-only: {"type": "boolean"}
+        allow-private-endpoint: {"type": "boolean"}
+        access-key-id: {"type": "string", "description": "Use it with S3 or Google Cloud Storage."}
+        sts-endpoint: {"type": "string", "description": "Use it with S3 or Google Cloud Storage."}
+        region: {"type": "string", "description": "Use it with S3."}
+        role-arn: {"type": "string", "description": "Use it with S3."}
+        external-id: {"type": "string", "description": "Use it with S3."}
+        storage-class: {"type": "string", "description": "Use it with S3."}
+        "sse": {"type": "string", "description": "Use it with S3."}
+        kms-key-id: {"type": "string", "description": "Use it with S3."}
+        path-style: {"type": "boolean", "description": "Use it with S3."}
+        remote-signing: {"type": "boolean", "description": "Use it with S3."}
+        "tags": {"type": "object", "additionalProperties": {"type": "string"}, "description": "Use it with S3."}
+        client-email: {"type": "string", "description": "Use it with Google Cloud Storage."}
+        token-uri: {"type": "string", "description": "Use it with Google Cloud Storage."}
+        account: {"type": "string", "description": "Use it with Azure."}
+        secret-access-key: {"type": "string", "description": "No answer contains this secret."}
+        session-token: {"type": "string", "description": "No answer contains this secret."}
+        private-key-id: {"type": "string", "description": "No answer contains this secret."}
+        private-key: {"type": "string", "description": "No answer contains this secret."}
+        access-token: {"type": "string", "description": "No answer contains this secret."}
+        account-key: {"type": "string", "description": "No answer contains this secret."}
+        sas-token: {"type": "string", "description": "No answer contains this secret."}
     StorePrices:
       "type": "object"
       description: "The prices of one kind of store."
+      additionalProperties: true
       required: ["reads-1000", "writes-1000", "hot"]
       properties:
         reads-1000: {"type": "number", "format": "double"}
@@ -2705,6 +2777,7 @@ components:
     StoredLine:
       "type": "object"
       description: "A line, and the attempt that wrote it."
+      additionalProperties: true
       required: ["text", "fence", "attempt", "line"]
       properties:
         "text": {"type": "string"}
@@ -2716,6 +2789,7 @@ components:
     TableOwnership:
       "type": "object"
       description: "A table, and what another catalog may have committed to it."
+      additionalProperties: true
       required: ["namespace", "name", "imported"]
       properties:
         namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
@@ -2727,6 +2801,7 @@ components:
     TableOwnershipList:
       "type": "object"
       description: "A page of tables."
+      additionalProperties: true
       required: ["tables", "next-page-token"]
       properties:
         tables: {"type": "array", "items": {"$ref": "#/components/schemas/TableOwnership"}}
@@ -2734,12 +2809,14 @@ components:
     TakeOver:
       "type": "object"
       description: "What to take over."
+      additionalProperties: true
       properties:
         warehouse: {"type": "boolean"}
         tables: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}, "description": "Name at most 1,000 imported tables."}
     "Task":
       "type": "object"
       description: "A task. Fields that are 0, false or empty are left out."
+      additionalProperties: true
       required: ["id", "kind", "state"]
       properties:
         "id": {"type": "integer", "format": "int64"}
@@ -2786,6 +2863,7 @@ components:
     TaskBatch:
       "type": "object"
       description: "At most 256 tasks."
+      additionalProperties: true
       required: ["tasks"]
       properties:
         "tasks": {"type": "array", "items": {"anyOf": [{"$ref": "#/components/schemas/Work"}, {"$ref": "#/components/schemas/TaskPart"}]}}
@@ -2793,6 +2871,7 @@ components:
     TaskFence:
       "type": "object"
       description: "A task, and the proof that a worker holds it."
+      additionalProperties: true
       required: ["id", "fence"]
       properties:
         "id": {"type": "integer", "format": "int64"}
@@ -2800,6 +2879,7 @@ components:
     TaskLines:
       "type": "object"
       description: "New lines of one task of a worker."
+      additionalProperties: true
       required: ["id", "fence", "lines"]
       properties:
         "id": {"type": "integer", "format": "int64"}
@@ -2809,6 +2889,7 @@ components:
     TaskList:
       "type": "object"
       description: "A page of tasks."
+      additionalProperties: true
       required: ["tasks", "next-page-token"]
       properties:
         "tasks": {"type": "array", "items": {"$ref": "#/components/schemas/Task"}}
@@ -2816,18 +2897,21 @@ components:
     TaskLog:
       "type": "object"
       description: "The stored lines of a task's log."
+      additionalProperties: true
       required: ["lines"]
       properties:
         "lines": {"type": "array", "items": {"$ref": "#/components/schemas/StoredLine"}}
     TaskPart:
       "type": "object"
       description: "A table of a larger task, or a piece of one table."
+      additionalProperties: true
       properties:
         "input": {"type": "object", "additionalProperties": true}
         "part": {"type": "object", "additionalProperties": true}
     Tenant:
       "type": "object"
       description: "A tenant."
+      additionalProperties: true
       required: ["name", "warehouses"]
       properties:
         "name": {"type": "string"}
@@ -2835,12 +2919,14 @@ components:
     TenantList:
       "type": "object"
       description: "The tenants that the caller sees."
+      additionalProperties: true
       required: ["tenants"]
       properties:
         tenants: {"type": "array", "items": {"$ref": "#/components/schemas/Tenant"}}
     TenantWeight:
       "type": "object"
       description: "A tenant's share."
+      additionalProperties: true
       required: ["weight"]
       properties:
         weight: {"type": "integer", "format": "int64", "description": "The default share is 100."}
@@ -2848,6 +2934,7 @@ components:
     "Token":
       "type": "object"
       description: "A token of tarn's own."
+      additionalProperties: true
       required: ["id", "user", "description"]
       properties:
         "id": {"type": "string"}
@@ -2859,18 +2946,30 @@ components:
     TokenList:
       "type": "object"
       description: "The tokens that the caller may see."
+      additionalProperties: true
       required: ["tokens"]
       properties:
         tokens: {"type": "array", "items": {"$ref": "#/components/schemas/Token"}}
+    TokenRequest:
+      "type": "object"
+      description: "A token to create."
+      additionalProperties: true
+      required: ["user"]
+      properties:
+        "user": {"type": "string"}
+        lifetime-seconds: {"type": "integer", "format": "int64"}
+        description: {"type": "string"}
     UndroppedList:
       "type": "object"
       description: "The restored objects, with their present names."
+      additionalProperties: true
       required: ["restored"]
       properties:
         restored: {"type": "array", "items": {"$ref": "#/components/schemas/DroppedTarget"}}
     UnfilledTable:
       "type": "object"
       description: "A table whose rows may differ from the source. An entry about all tables comes first, and has the definition's table."
+      additionalProperties: true
       required: ["table", "columns"]
       properties:
         "table": {"type": "string"}
@@ -2879,6 +2978,7 @@ components:
     UnneededFile:
       "type": "object"
       description: "A file that no table needs."
+      additionalProperties: true
       required: ["location"]
       properties:
         location: {"type": "string"}
@@ -2887,6 +2987,7 @@ components:
     UnneededFiles:
       "type": "object"
       description: "At most 1,000 files that no table needs."
+      additionalProperties: true
       required: ["fence", "from", "files"]
       properties:
         "fence": {"type": "integer", "format": "int64"}
@@ -2895,6 +2996,7 @@ components:
     Validation:
       "type": "object"
       description: "The result of testing a store."
+      additionalProperties: true
       required: ["warehouse", "checks", "valid"]
       properties:
         warehouse: {"type": "string"}
@@ -2903,6 +3005,7 @@ components:
     ValidationCheck:
       "type": "object"
       description: "One test of a store."
+      additionalProperties: true
       required: ["name", "detail", "status"]
       properties:
         "name": {"type": "string"}
@@ -2911,6 +3014,7 @@ components:
     Warehouse:
       "type": "object"
       description: "A warehouse."
+      additionalProperties: true
       required: ["id", "name", "status", "storage-type", "has-secret", "storage-version"]
       properties:
         "id": {"type": "string"}
@@ -2933,12 +3037,31 @@ components:
     WarehouseList:
       "type": "object"
       description: "The warehouses that the caller sees."
+      additionalProperties: true
       required: ["warehouses"]
       properties:
         warehouses: {"type": "array", "items": {"$ref": "#/components/schemas/Warehouse"}}
+    WarehouseRequest:
+      "type": "object"
+      description: "A warehouse to create. It needs one of the two names."
+      additionalProperties: true
+      properties:
+        "name": {"type": "string"}
+        warehouse-name: {"type": "string", "description": "Lakekeeper's clients send this field instead of name."}
+        location: {"type": "string", "description": "It begins with file://, s3://, gs:// or abfss://."}
+        storage: {"allOf": [{"$ref": "#/components/schemas/StorageProfile"}], "nullable": true}
+        delete-profile: {"$ref": "#/components/schemas/DeleteProfile"}
+        publish: {"type": "string", "x-extensible-enum": ["sync", "async"], "description": "It says whether a commit waits until its metadata file is written. Known values are sync, async."}
+        scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
+        metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
+        layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
+        delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
     WarehouseSettings:
       "type": "object"
       description: "The settings of a warehouse. In an update, a setting that is left out keeps its value."
+      additionalProperties: true
       properties:
         location: {"type": "string", "description": "It begins with file://, s3://, gs:// or abfss://."}
         storage: {"allOf": [{"$ref": "#/components/schemas/StorageProfile"}], "nullable": true}
@@ -2953,6 +3076,7 @@ components:
     Webhook:
       "type": "object"
       description: "A webhook. The path of its URL is hidden, because it may be a secret."
+      additionalProperties: true
       required: ["name", "url", "status", "delivered", "failures", "behind", "continuation-token", "error"]
       properties:
         "name": {"type": "string"}
@@ -2969,12 +3093,25 @@ components:
     WebhookList:
       "type": "object"
       description: "The webhooks of a warehouse."
+      additionalProperties: true
       required: ["webhooks"]
       properties:
         webhooks: {"type": "array", "items": {"$ref": "#/components/schemas/Webhook"}}
+    WebhookRequest:
+      "type": "object"
+      description: "A webhook to create."
+      additionalProperties: true
+      required: ["name", "url"]
+      properties:
+        "name": {"type": "string"}
+        "url": {"type": "string"}
+        filter: {"allOf": [{"$ref": "#/components/schemas/EventFilter"}], "nullable": true}
+        allow-private-endpoint: {"type": "boolean"}
+        secret: {"type": "string", "description": "It is whsec_ and base64. Without it, tarn makes a secret."}
     WebhookSecret:
       "type": "object"
       description: "A new webhook."
+      additionalProperties: true
       required: ["name"]
       properties:
         "name": {"type": "string"}
@@ -2982,6 +3119,7 @@ components:
     "Work":
       "type": "object"
       description: "What a task does, and which worker may do it; docs/workers.md explains the fields."
+      additionalProperties: true
       required: ["kind"]
       properties:
         "kind": {"type": "string"}
@@ -2997,6 +3135,7 @@ components:
     Worker:
       "type": "object"
       description: "A registered worker. Fields that are 0, false or empty are left out."
+      additionalProperties: true
       required: ["name"]
       properties:
         "name": {"type": "string"}
@@ -3017,7 +3156,20 @@ components:
     WorkerList:
       "type": "object"
       description: "A page of workers."
+      additionalProperties: true
       required: ["workers", "next-page-token"]
       properties:
         workers: {"type": "array", "items": {"$ref": "#/components/schemas/Worker"}}
         next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    WorkerRequest:
+      "type": "object"
+      description: "What a worker offers."
+      additionalProperties: true
+      required: ["name"]
+      properties:
+        "name": {"type": "string"}
+        queues: {"type": "array", "items": {"type": "string"}}
+        labels: {"type": "object", "additionalProperties": {"type": "string"}}
+        capacity: {"$ref": "#/components/schemas/Resources"}
+        lease-ms: {"type": "integer", "format": "int64"}
+        topology: {"description": "It describes the GPUs and their links; see docs/gpus.md."}
