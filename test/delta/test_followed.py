@@ -56,6 +56,22 @@ def test_a_second_import_of_a_folder_changes_nothing():
         assert lake.json("import", "--from-folder", f"{lake.root}/twice")["same"] == 1
 
 
+def test_a_column_that_changes_its_letter_case():
+    lake = shared()
+    versions = [[{name: number, "nested": {name: -number}}]
+                for number, name in enumerate(("id", "ID", "Id", "id"), 1)]
+    folder = imported(lake, "respelled", pa.Table.from_pylist(versions[0]))
+    for version, wanted in enumerate(versions[1:], 1):
+        write_at(folder, pa.Table.from_pylist(wanted), mode="overwrite", schema_mode="overwrite")
+        lake.until_followed("respelled", version)
+        assert lake.sql("FROM lake.ns.respelled").to_pylist() == wanted
+    table = lake.table("respelled")
+    for each, wanted in zip(table.history(), versions, strict=True):
+        assert table.scan(snapshot_id=each.snapshot_id).to_arrow().to_pylist() == wanted
+        assert lake.sql(f"FROM lake.ns.respelled AT (VERSION => {each.snapshot_id})"
+                        ).to_pylist() == wanted
+
+
 def test_more_tables_than_one_round_looks_at():
     with start(is_production=False) as lake:
         deltalake.DeltaTable.create(f"{lake.root}/model", rows().schema)

@@ -80,6 +80,22 @@ static status learn_all(struct binder *binder)
     return OK;
 }
 
+/* A name that only changes its letter case keeps its id. DuckDB ignores case in a name mapping, so
+ * with two ids it would read one of the columns as NULL. */
+static const struct known *find_respelled(const struct binder *binder,
+                                          const struct foreign_column *parent, size_t at)
+{
+    const struct foreign_column *column = &parent->children[at];
+    const struct json *entry;
+    struct str name;
+    for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry);)
+        if (json_as_str(json_at(json_get(entry, "names"), 0), &name) &&
+            str_eq_nocase(name, column->physical) &&
+            foreign_child_named(parent, name, at + 1) == column)
+            return id_set_find(&binder->names, name_key(parent->id, name));
+    return NULL;
+}
+
 static status bind_known(struct binder *binder, struct foreign_column *parent)
 {
     struct foreign_binding *binding = binder->binding;
@@ -87,6 +103,8 @@ static status bind_known(struct binder *binder, struct foreign_column *parent)
         struct foreign_column *column = &parent->children[i];
         struct hash128 name = name_key(parent->id, column->physical);
         const struct known *known = parent->id < 0 ? NULL : id_set_find(&binder->names, name);
+        if (known == NULL && !binder->is_mapped)
+            known = find_respelled(binder, parent, i);
         bool is_taken = id_set_find(&binder->owners, id_key(column->given_id)) != NULL;
         if (column->given_id > ID_MAX)
             return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a column has an id above %d", ID_MAX);
@@ -99,6 +117,7 @@ static status bind_known(struct binder *binder, struct foreign_column *parent)
         }
         column->id = known != NULL ? known->id : column->given_id != 0 ? column->given_id : -1;
         column->names = known != NULL ? json_get(known->entry, "fields") : NULL;
+        column->spellings = known != NULL ? json_get(known->entry, "names") : NULL;
         binding->last_column_id = (int32_t)i64_max(binding->last_column_id, column->id);
         TRY(bind_known(binder, column));
     }
@@ -203,6 +222,23 @@ static void write_other_names(const struct foreign_column *parent, struct str na
     buf_byte(out, ']');
 }
 
+/* The files of old snapshots still have the column's former spellings. */
+static void write_spellings(const struct foreign_column *column, bool is_hive_style,
+                            struct buf *out)
+{
+    const struct json *item;
+    struct str name;
+    for (struct json_iter iter = json_iter(column->spellings);
+         out->failed == STATUS_OK && json_next(&iter, NULL, &item);) {
+        if (!json_as_str(item, &name) || !str_eq_nocase(name, column->physical) ||
+            str_eq(name, column->physical) || (is_hive_style && foreign_is_lower_case(name)))
+            continue;
+        out->data[out->size - 1] = ',';
+        json_write_string(out, name);
+        buf_byte(out, ']');
+    }
+}
+
 static void write_entries(const struct foreign_column *parent, bool is_hive_style, struct buf *out)
 {
     buf_byte(out, '[');
@@ -211,6 +247,7 @@ static void write_entries(const struct foreign_column *parent, bool is_hive_styl
         write_entry(out, column->id, column->physical);
         if (is_hive_style && out->failed == STATUS_OK)
             write_other_names(parent, column->physical, out);
+        write_spellings(column, is_hive_style, out);
         if (column->child_count > 0) {
             buf_str(out, STR(",\"fields\":"));
             write_entries(column, is_hive_style, out);

@@ -246,3 +246,11 @@ const struct foreign_column *foreign_child_with_id(const struct foreign_column *
     }
     return NULL;
 }
+
+bool foreign_is_lower_case(struct str name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] >= 'A' && name.data[i] <= 'Z')
+            return false;
+    return true;
+}

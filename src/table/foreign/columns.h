@@ -24,7 +24,8 @@ struct foreign_column {
     size_t child_count;
     /* Set by foreign_columns_bind. */
     int32_t id;
-    const struct json *names; /* the name mapping of its children, before this schema */
+    const struct json *names;     /* the name mapping of its children, before this schema */
+    const struct json *spellings; /* its own names in that mapping */
 };
 struct foreign_columns {
     struct foreign_column root;
@@ -46,6 +47,7 @@ const struct foreign_column *foreign_child_named(const struct foreign_column *pa
                                                  struct str physical, size_t hint);
 const struct foreign_column *foreign_child_with_id(const struct foreign_column *parent, int32_t id,
                                                    size_t hint);
+bool foreign_is_lower_case(struct str name);
 /* The name of a leaf's type in Iceberg's schemas, as a JSON string. */
 void foreign_write_iceberg_type(struct lake_type type, struct buf *out);
 

@@ -42,14 +42,6 @@ static bool is_logical_name(const struct foreign_column *parent, struct str name
     return false;
 }
 
-static bool is_lower_case(struct str name)
-{
-    for (size_t i = 0; i < name.size; i++)
-        if (name.data[i] >= 'A' && name.data[i] <= 'Z')
-            return false;
-    return true;
-}
-
 /* *out is NULL for a column that the table does not have. */
 static status find_field(const struct check *check, const struct foreign_column *parent,
                          const struct parquet_node *node, size_t at,
@@ -58,8 +50,10 @@ static status find_field(const struct check *check, const struct foreign_column 
     const struct foreign_column *by_name = foreign_child_named(parent, node->name, at);
     bool is_exact =
         by_name != NULL && (str_eq(by_name->physical, node->name) ||
-                            (check->columns->is_hive_style && is_lower_case(node->name)));
+                            (check->columns->is_hive_style && foreign_is_lower_case(node->name)));
     int32_t mapped = is_exact ? by_name->id : foreign_mapped_id(parent->names, node->name);
+    if (check->footer->is_new && by_name != NULL && !is_exact)
+        mapped = 0; /* A former spelling is only for old files. */
     *out = foreign_child_with_id(parent, check->has_ids ? node->field_id : mapped, at);
     if (check->columns->is_mapped_by_id && check->has_ids && !check->footer->is_new)
         return OK;
