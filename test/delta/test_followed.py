@@ -101,6 +101,9 @@ def test_it_is_read_only_and_loses_no_file():
             change(lake.table("theirs"))
     before = {each for each in files.below(folder) if "/_iceberg/" not in each}
     lists = [each.manifest_list for each in lake.table("theirs").snapshots()]
+    with refused("is read-only"):
+        lake.compact("theirs", **{"rewrite-all": True})
+    assert {each for each in files.below(folder) if "/_iceberg/" not in each} == before
     with refused("GC is disabled"):
         lake.task("remove-orphans", "theirs")
     assert lake.task("expire-snapshots", "theirs",

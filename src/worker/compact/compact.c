@@ -13,6 +13,8 @@
  *     (compact_divide.c), and each piece is planned for the table as it is when its turn comes.
  */
 #include "base/property.h"
+#include "table/delta/properties.h"
+#include "table/hudi/follow.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/snapshot_commit.h"
 
@@ -72,6 +74,17 @@ static bool has_idle_deletes(const struct compact_snapshot *snapshot)
     return false;
 }
 
+/* Nothing would ever delete the new files from the folder of a followed table. */
+static status refuse_followed(const struct compact_job *job, struct diag *diag)
+{
+    const struct json *properties = job->table.metadata->properties;
+    if (delta_mode_of(properties) == DELTA_BY_PATH || json_get(properties, HUDI_FOLLOWED) != NULL)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "The table is read-only: it follows a log that others write. Compact it with "
+                    "its own engine, or run: tarn table adopt");
+    return OK;
+}
+
 static status carry_out(struct compact_job *job, const struct compact_plan *plan, struct diag *diag)
 {
     count_planned(job, plan);
@@ -79,6 +92,8 @@ static status carry_out(struct compact_job *job, const struct compact_plan *plan
         log_plan(job, plan);
     if (job->dry_run)
         return OK;
+    if (plan->group_count > 0)
+        TRY(refuse_followed(job, diag));
     if (job->listing != NULL)
         return compact_list_groups(job, plan, diag);
     job->known_snapshot = job->snapshot.id;
