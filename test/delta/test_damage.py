@@ -70,17 +70,27 @@ def test_a_cut_manifest_brings_no_deleted_row_back():
     assert ids(lake.as_iceberg("cut_deletes")) == [1, 3]
 
 
-def test_a_cut_manifest_list_is_not_compacted():
+def test_a_cut_manifest_list_is_noticed_after_further_commits():
     lake = shared()
     path = files.path(with_a_deleted_row(lake, "cut_list").current_snapshot().manifest_list)
     lines, rest = fastavro.reader(io.BytesIO(files.read(path))), io.BytesIO()
     fastavro.writer(rest, json.loads(lines.metadata["avro.schema"]),
                     [line for line in lines if line["content"] == 0])
     files.write(path, rest.getvalue())
+    lake.table("cut_list").append(rows(4))
+    plan = "/v1/lake/namespaces/ns/tables/cut_list/plan"
+    assert "may be cut off" in lake.tarn("table", "verify", "ns.cut_list", code=1)
+    with refused("may be cut off"):
+        lake.task("repair-table", "cut_list", "tables", **{"dry-run": True})
+    with refused("may be cut off"):
+        lake.tarn("table", "partitions", "ns.cut_list")
+    with refused("may be cut off"):
+        lake.call("POST", plan, {})
     with refused("may be cut off"):
         lake.compact("cut_list", **{"rewrite-all": True})
     lake.set("cut_list", {"maintenance.check-totals": "false"})
-    assert lake.compact("cut_list", **{"rewrite-all": True})["rewritten-data-files"] == 2
+    assert lake.compact("cut_list", **{"rewrite-all": True})["rewritten-data-files"] == 3
+    assert len(lake.call("POST", plan, {})["file-scan-tasks"]) == 1
 
 
 def test_tags_and_old_snapshots_are_verified():

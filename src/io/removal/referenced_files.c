@@ -7,6 +7,7 @@
 #include "io/removal/referenced_files.h"
 
 #include "table/iceberg/manifest.h"
+#include "table/iceberg/snapshot_read.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -295,19 +296,6 @@ static status add_line(void *context, const struct manifest_file *line)
     return add_manifest(referenced, line);
 }
 
-status referenced_files_check_total(const char *kind, int64_t listed, uint64_t total,
-                                    struct diag *diag)
-{
-    if ((uint64_t)listed >= total)
-        return OK;
-    return FAIL(diag, INVALID,
-                "the manifest list has %" PRId64
-                " %s files, but its snapshot's summary says %" PRIu64
-                ". It may be cut off. If the summary is wrong, set the table's "
-                "property " CATALOG_CHECK_TOTALS "=false",
-                listed, kind, total);
-}
-
 /* Nothing says how long a list is. So only the totals of its snapshot show that it was cut. */
 static status add_list(struct referenced_files *referenced, const struct catalog_file *file,
                        struct str bytes)
@@ -316,11 +304,11 @@ static status add_list(struct referenced_files *referenced, const struct catalog
     referenced->data_files = referenced->delete_files = 0;
     status walked = manifest_list_each(&referenced->list_arena, bytes, add_line, referenced, &diag);
     if (is_ok(walked))
-        walked = referenced_files_check_total("data", referenced->data_files,
-                                              file->total_data_files, &diag);
+        walked =
+            snapshot_check_total("data", referenced->data_files, file->total_data_files, &diag);
     if (is_ok(walked))
-        walked = referenced_files_check_total("delete", referenced->delete_files,
-                                              file->total_delete_files, &diag);
+        walked = snapshot_check_total("delete", referenced->delete_files, file->total_delete_files,
+                                      &diag);
     return settle(referenced, file->location, &diag, walked);
 }
 

@@ -77,9 +77,6 @@ status referenced_files_propose(struct referenced_files *referenced, struct name
 status referenced_files_in_manifest(struct arena *arena, struct str bytes, bool only_live,
                                     referenced_files_visit *visit, void *context,
                                     struct diag *diag);
-/* INVALID: a manifest list has fewer files of this kind than its snapshot's summary counts. */
-status referenced_files_check_total(const char *kind, int64_t listed, uint64_t total,
-                                    struct diag *diag);
 /* The line for a manifest that a snapshot of version 1 names without a list. */
 static inline struct manifest_file referenced_files_unlisted(struct str location)
 {

@@ -36,6 +36,17 @@ static bool is_in_window(const struct plan_scan *scan, const struct manifest_fil
     return ordinal >= scan->window.from.manifest && ordinal < scan->window.to_manifest;
 }
 
+/* Properties can be large, so they are read only if the totals differ. */
+static status check_totals(const struct catalog_scan_table *table, const struct json *snapshot,
+                           const struct manifest_file *lines, size_t count, struct diag *diag)
+{
+    const struct json *properties = NULL;
+    if (is_ok(snapshot_check_totals(snapshot, lines, count, NULL, table->format_version, NULL)))
+        return OK;
+    TRY(catalog_scan_properties(table, diag, &properties));
+    return snapshot_check_totals(snapshot, lines, count, properties, table->format_version, diag);
+}
+
 static status read_list(struct plan_scan *scan, int64_t snapshot_id, struct arena *scratch,
                         uint64_t *ordinal)
 {
@@ -48,6 +59,7 @@ static status read_list(struct plan_scan *scan, int64_t snapshot_id, struct aren
         return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot find snapshot with ID %lld",
                     (long long)snapshot_id);
     TRY(snapshot_read_lines(scan->input->reader, snapshot, scratch, diag, &lines, &count));
+    TRY(check_totals(scan->input->table, snapshot, lines, count, diag));
     for (size_t i = 0; i < count; i++) {
         if (is_in_window(scan, &lines[i], snapshot_id, *ordinal))
             TRY(table_scan_add(&scan->files, &lines[i], *ordinal));

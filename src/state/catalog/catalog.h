@@ -429,7 +429,6 @@ struct catalog_file {
      * checked: see table_files.c. */
     uint64_t total_data_files, total_delete_files;
 };
-#define CATALOG_CHECK_TOTALS "maintenance.check-totals"
 struct catalog_files;
 /* Reader, arena and job must outlive *out. It needs the memory of the largest row. A file may be
  * returned twice. */

@@ -5,6 +5,7 @@
 #include "table/iceberg/snapshot_read.h"
 
 #include "base/id_set.h"
+#include "base/property.h"
 
 #include <inttypes.h>
 
@@ -178,6 +179,41 @@ status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest
     status result = visit_entries(entries, visit, context, arena, diag);
     data_reader_close(entries);
     return result;
+}
+
+status snapshot_check_total(const char *kind, int64_t listed, uint64_t total, struct diag *diag)
+{
+    if ((uint64_t)listed >= total)
+        return OK;
+    return FAIL(diag, INVALID,
+                "the manifest list has %" PRId64
+                " %s files, but its snapshot's summary says %" PRIu64
+                ". It may be cut off. If the summary is wrong, set the table's "
+                "property " SNAPSHOT_CHECK_TOTALS "=false",
+                listed, kind, total);
+}
+
+status snapshot_check_totals(const struct json *snapshot, const struct manifest_file *lines,
+                             size_t count, const struct json *properties, int32_t format_version,
+                             struct diag *diag)
+{
+    const struct json *summary = json_get(snapshot, "summary");
+    int64_t listed_data = 0, listed_deletes = 0;
+    uint64_t data = 0, deletes = 0;
+    if (!property_flag(properties, SNAPSHOT_CHECK_TOTALS, true))
+        return OK;
+    for (size_t i = 0; i < count; i++) {
+        int64_t *listed = lines[i].content == MANIFEST_DATA ? &listed_data : &listed_deletes;
+        if (lines[i].added_files < 0 || lines[i].existing_files < 0)
+            return OK; /* A list of version 1 may have no counts. */
+        i64_count(listed, lines[i].added_files);
+        i64_count(listed, lines[i].existing_files);
+    }
+    (void)str_to_u64(json_text(summary, "total-data-files"), &data);
+    if (format_version < 3) /* DuckDB 1.5 miscounts deletion vectors. */
+        (void)str_to_u64(json_text(summary, "total-delete-files"), &deletes);
+    TRY(snapshot_check_total("data", listed_data, data, diag));
+    return snapshot_check_total("delete", listed_deletes, deletes, diag);
 }
 
 static status mark_own(struct snapshot_side *side, const struct snapshot_side *other,

@@ -36,6 +36,17 @@ status snapshot_visit_manifest(struct lake_reader *reader, const struct manifest
                                bool with_metrics, snapshot_visit *visit, void *context,
                                struct arena *arena, struct diag *diag);
 
+/* --- lists that are cut off. Only the totals in the snapshot's summary show that. --- */
+
+/* A table whose writers miscount sets this property to false. */
+#define SNAPSHOT_CHECK_TOTALS "maintenance.check-totals"
+/* INVALID: a manifest list has fewer files of this kind than its snapshot's summary counts. */
+status snapshot_check_total(const char *kind, int64_t listed, uint64_t total, struct diag *diag);
+/* The same for both kinds of files. `properties` and `format_version` are the table's. */
+status snapshot_check_totals(const struct json *snapshot, const struct manifest_file *lines,
+                             size_t count, const struct json *properties, int32_t format_version,
+                             struct diag *diag);
+
 /* --- the difference of two snapshots --- */
 
 struct snapshot_side {

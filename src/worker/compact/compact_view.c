@@ -3,8 +3,6 @@
  * compact_view.c - the table as one plan sees it: its metadata, its manifest list and the
  * condition.
  */
-#include "base/property.h"
-#include "io/removal/referenced_files.h"
 #include "table/scan/where.h"
 #include "worker/compact/compact_internal.h"
 
@@ -23,21 +21,6 @@ static status read_where(struct compact_job *job, const struct json *where, stru
     return scan_filter_make(&binder, expr, &view->filter);
 }
 
-/* A list that was cut off may lack deletes, and new files would then have those rows for good. */
-static status check_totals(const struct compact_job *job, struct diag *diag)
-{
-    const struct table *table = job->table.metadata;
-    const struct json *summary = json_get(table_current_json(table), "summary");
-    uint64_t data = 0, deletes = 0;
-    if (!property_flag(table->properties, CATALOG_CHECK_TOTALS, true))
-        return OK;
-    (void)str_to_u64(json_text(summary, "total-data-files"), &data);
-    if (table->format_version < 3) /* DuckDB 1.5 miscounts deletion vectors. */
-        (void)str_to_u64(json_text(summary, "total-delete-files"), &deletes);
-    TRY(referenced_files_check_total("data", (int64_t)job->view.data_files, data, diag));
-    return referenced_files_check_total("delete", (int64_t)job->view.delete_files, deletes, diag);
-}
-
 status compact_view_open(struct compact_job *job, const struct json *where, struct diag *diag)
 {
     struct compact_view *view = &job->view;
@@ -53,7 +36,10 @@ status compact_view_open(struct compact_job *job, const struct json *where, stru
          line != NULL && line < view->lines + view->line_count; line++)
         *(line->content == MANIFEST_DATA ? &view->data_files : &view->delete_files) +=
             (uint64_t)line->added_files + (uint64_t)line->existing_files;
-    return check_totals(job, diag);
+    /* A list that was cut off may lack deletes, and new files would keep those rows for good. */
+    const struct table *table = job->table.metadata;
+    return snapshot_check_totals(table_current_json(table), view->lines, view->line_count,
+                                 table->properties, table->format_version, diag);
 }
 
 void compact_view_close(struct compact_job *job)

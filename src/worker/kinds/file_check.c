@@ -189,6 +189,7 @@ static status keep_line(void *context, const struct manifest_file *line)
     struct buf *lines = context;
     const struct manifest_file kept = {.path = arena_copy(lines->arena, line->path),
                                        .length_bytes = line->length_bytes,
+                                       .content = line->content,
                                        .sequence_number = line->sequence_number,
                                        .added_files = line->added_files,
                                        .existing_files = line->existing_files};
@@ -231,6 +232,12 @@ status file_check_list(struct file_check *self, const struct table_snapshot *sna
     /* A list cut off after its header still parses, so compare it with the summary (K2). */
     if (is_ok(read) && out_lines->size == 0 && files > 0)
         read = FAIL(&why, CORRUPT, "it lists no manifest, although its snapshot has added files");
+    /* A writer may only have miscounted, so this is a problem but not a lost file (K1). */
+    if (is_ok(read))
+        read = snapshot_check_totals(snapshot->json, BUF_ITEMS(*out_lines, struct manifest_file),
+                                     BUF_COUNT(*out_lines, struct manifest_file),
+                                     self->table->metadata->properties,
+                                     self->table->metadata->format_version, &why);
     *out_is_read = is_ok(read);
     if (!*out_is_read)
         buf_clear(out_lines);

@@ -9,6 +9,7 @@
 #include "state/catalog/catalog_internal.h"
 #include "state/catalog/table/packs.h"
 #include "state/catalog/table/table.h"
+#include "table/iceberg/snapshot_read.h"
 
 enum { FILES_ROW_BYTES_MAX = 512 << 20 };
 
@@ -82,7 +83,7 @@ static status decide_totals(struct catalog_files *files, struct diag *diag)
     }
     if (!is_ok(found) || header.metadata_location.size == 0) /* table_expired.c */
         return found;
-    TRY(read_flag(files->view, files->arena, job, CATALOG_CHECK_TOTALS, diag,
+    TRY(read_flag(files->view, files->arena, job, SNAPSHOT_CHECK_TOTALS, diag,
                   &files->gives_totals));
     files->gives_delete_totals = files->gives_totals && header.format_version < 3;
     return OK;

@@ -27,6 +27,8 @@ status catalog_scan_schema(const struct catalog_scan_table *table, int32_t schem
                            struct diag *diag, const struct json **out);
 status catalog_scan_snapshot(const struct catalog_scan_table *table, int64_t snapshot_id,
                              struct diag *diag, const struct json **out);
+status catalog_scan_properties(const struct catalog_scan_table *table, struct diag *diag,
+                               const struct json **out);
 /* All schemas, ordered by id. */
 status catalog_scan_schemas(const struct catalog_scan_table *table, struct diag *diag,
                             const struct json ***out, size_t *out_count);

@@ -62,6 +62,13 @@ status catalog_scan_schema(const struct catalog_scan_table *table, int32_t schem
     return get_row(table, &key, diag, out);
 }
 
+status catalog_scan_properties(const struct catalog_scan_table *table, struct diag *diag,
+                               const struct json **out)
+{
+    struct key key = scan_key(table, PART_PROPERTIES);
+    return get_row(table, &key, diag, out);
+}
+
 status catalog_scan_snapshot(const struct catalog_scan_table *table, int64_t snapshot_id,
                              struct diag *diag, const struct json **out)
 {
