@@ -22,6 +22,13 @@ for tool in mkfs.ext4 mount umount; do
 done
 PATH=$PATH:/usr/sbin:/sbin
 
+# A mount namespace that another process makes meanwhile would copy this test's mount, and keep it
+# alive. The remount would then get the file system that was shut down, without a recovery.
+if [ -z "${TARN_HAS_OWN_MOUNTS:-}" ]; then
+    unshare --mount true 2>/dev/null || skip "mount namespaces are not permitted"
+    TARN_HAS_OWN_MOUNTS=1 exec unshare --mount "$0" "$@"
+fi
+
 folder=$(mktemp -d)
 writer=
 cleanup() {
