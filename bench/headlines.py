@@ -130,6 +130,12 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
         ("scale", "goals", "million_tables_commit_ratio"),
     "state for each snapshot of a table that has 1,000 (bytes)":
         ("scale", "goals", "state_bytes_per_snapshot"),
+    "99th percentile of commits beside work on a million Delta files, over an idle node's":
+        ("scale", "goals", "busy_leader_p99_ratio"),
+    "99th percentile of the delay of an active table, among 10,000 followed tables (s)":
+        ("scale", "goals", "follow_p99_s"),
+    "the longest delay of a table's first commit there, before it is active (s)":
+        ("scale", "10000 followed tables", "first_commit_max_s"),
     "bytes read to meter a commit to a million files, over those for the whole table":
         ("scale", "goals", "meter_read_share"),
     "choice among 16 GPUs, the worst size (ms)": ("gpu", "goals", "choice_ms_max"),
