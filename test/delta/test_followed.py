@@ -60,15 +60,15 @@ def test_a_column_that_changes_its_letter_case():
     lake = shared()
     versions = [[{name: number, "nested": {name: -number}}]
                 for number, name in enumerate(("id", "ID", "Id", "id"), 1)]
-    folder = imported(lake, "respelled", pa.Table.from_pylist(versions[0]))
+    folder = imported(lake, "recased", pa.Table.from_pylist(versions[0]))
     for version, wanted in enumerate(versions[1:], 1):
         write_at(folder, pa.Table.from_pylist(wanted), mode="overwrite", schema_mode="overwrite")
-        lake.until_followed("respelled", version)
-        assert lake.sql("FROM lake.ns.respelled").to_pylist() == wanted
-    table = lake.table("respelled")
+        lake.until_followed("recased", version)
+        assert lake.sql("FROM lake.ns.recased").to_pylist() == wanted
+    table = lake.table("recased")
     for each, wanted in zip(table.history(), versions, strict=True):
         assert table.scan(snapshot_id=each.snapshot_id).to_arrow().to_pylist() == wanted
-        assert lake.sql(f"FROM lake.ns.respelled AT (VERSION => {each.snapshot_id})"
+        assert lake.sql(f"FROM lake.ns.recased AT (VERSION => {each.snapshot_id})"
                         ).to_pylist() == wanted
 
 
