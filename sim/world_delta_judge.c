@@ -67,7 +67,7 @@ static void see_snapshot(struct delta_judge *judge, struct str row, struct arena
     const struct json *snapshot;
     size_t count;
     must(json_parse_document(arena, row, NULL, &snapshot));
-    must(snapshot_read_lines(reader, snapshot, arena, NULL, &lines, &count));
+    must(snapshot_read_unchecked(reader, snapshot, arena, NULL, &lines, &count));
     judge->in_iceberg = 0;
     for (size_t i = 0; i < count; i++)
         must(snapshot_visit_manifest(reader, &lines[i], false, see_file, &judge->in_iceberg, arena,

@@ -180,7 +180,8 @@ static status make_snapshot(const struct run *run, const struct data_file *file,
     TRY(manifest_writer_add(manifest, &entry, run->diag));
     TRY(snapshot_writer_end(&writer, manifest, run->diag));
     snapshot_writer_count(&writer, file, true);
-    TRY(snapshot_read_lines(&reader.base, run->base.parent, run->arena, run->diag, &lines, &count));
+    TRY(snapshot_read_lines(&reader.base, run->base.metadata, run->base.parent, run->arena,
+                            run->diag, &lines, &count));
     for (size_t i = 0; i < count; i++)
         if (lines[i].added_files > 0 || lines[i].existing_files > 0)
             TRY(snapshot_writer_keep(&writer, &lines[i], run->diag));

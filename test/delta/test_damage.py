@@ -48,19 +48,12 @@ def with_a_deleted_row(lake, name):
     return lake.table(name)
 
 
-def cut_after_header(path):
-    """What is left is a valid Avro file without records. Returns the whole file."""
-    whole = files.read(path)
-    files.write(path, whole[:whole.index(whole[-16:]) + 16])
-    return whole
-
-
 def test_a_cut_manifest_brings_no_deleted_row_back():
     lake = shared()
     table = with_a_deleted_row(lake, "cut_deletes")
     (path,) = (files.path(each.manifest_path)
                for each in table.current_snapshot().manifests(table.io) if each.content == 1)
-    whole = cut_after_header(path)
+    whole = files.cut_after_avro_header(path)
     with refused("is cut off"):
         lake.compact("cut_deletes", **{"rewrite-all": True})
     with refused("is cut off"):
@@ -88,9 +81,40 @@ def test_a_cut_manifest_list_is_noticed_after_further_commits():
         lake.call("POST", plan, {})
     with refused("may be cut off"):
         lake.compact("cut_list", **{"rewrite-all": True})
+    with refused("may be cut off"):
+        lake.task("rewrite-manifests", "cut_list", "tables")
+    with refused("may be cut off"):
+        lake.set("cut_list", ON)
     lake.set("cut_list", {"maintenance.check-totals": "false"})
     assert lake.compact("cut_list", **{"rewrite-all": True})["rewritten-data-files"] == 3
     assert len(lake.call("POST", plan, {})["file-scan-tasks"]) == 1
+
+
+def test_no_delta_version_is_built_on_a_cut_manifest_list():
+    """The rollback would not remove the row 2 from the Delta log."""
+    lake = shared()
+    table = filled(lake, "cut_shared", [1], [2], properties=SHARED)
+    damaged = table.current_snapshot()
+    whole = files.cut_after_avro_header(damaged.manifest_list)
+    with refused("may be cut off"):
+        table.manage_snapshots().rollback_to_snapshot(damaged.parent_snapshot_id).commit()
+    with refused("may be cut off"):
+        lake.append("cut_shared", rows(3))
+    files.write(damaged.manifest_list, whole)
+    assert ids(lake.agree("cut_shared")) == [1, 2]
+
+
+def test_a_rollback_without_the_delta_log_repairs_a_cut_manifest_list():
+    lake = shared()
+    table = filled(lake, "cut_back", [1], [2], properties=ON)
+    damaged = table.current_snapshot()
+    lake.agree("cut_back")
+    files.cut_after_avro_header(damaged.manifest_list)
+    lake.set("cut_back", {"delta-log.enabled": "false"})
+    table.refresh().manage_snapshots().rollback_to_snapshot(damaged.parent_snapshot_id).commit()
+    lake.set("cut_back", ON)
+    assert ids(lake.agree("cut_back")) == [1]
+    lake.tarn("table", "verify", "ns.cut_back")
 
 
 def test_tags_and_old_snapshots_are_verified():

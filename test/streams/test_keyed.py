@@ -5,6 +5,7 @@ import json
 import subprocess
 from typing import Any
 
+import files
 import pyarrow
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
@@ -580,3 +581,20 @@ def test_an_unknown_lag_and_a_table_with_rows_are_told(group: Any) -> None:
         here.worker()
         here.until("t", lambda seen: seen["lag-is-known"], "the lag is known")
         until(lambda: 'lag_messages{pipeline="lake/t"} 0' in metrics(here), "the lag is 0")
+
+
+def test_a_cut_manifest_list_stalls_a_pipeline(group: Any) -> None:
+    """A commit on top of it would leave the earlier rows out of all later snapshots."""
+    with lake(group) as here:
+        for name, members in (("plain", {}), ("keyed", {"key": ["id"]})):
+            topic = here.topic()
+            here.broker.produce(topic, [put(1, plan="a")])
+            here.pipeline(name, topic, **members)
+            here.committed(name, 1)
+            path = here.table(name).current_snapshot().manifest_list
+            whole = files.cut_after_avro_header(path)
+            here.broker.produce(topic, [put(2, plan="b")])
+            here.until_problem(name, "may be cut off")
+            files.write(path, whole)
+            here.committed(name, 2)
+            expect(ids(here.rows(name)) == [1, 2], here.rows(name))

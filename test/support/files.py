@@ -99,6 +99,13 @@ def truncate(location: Location, size_bytes: int) -> None:
     write(location, read(location)[:size_bytes])
 
 
+def cut_after_avro_header(location: Location) -> bytes:
+    """Leaves a valid Avro file without records, and returns the whole file."""
+    whole = read(location)
+    write(location, whole[:whole.index(whole[-16:]) + 16])
+    return whole
+
+
 def size(location: Location) -> int:
     if not is_s3(location):
         return os.path.getsize(path(location))

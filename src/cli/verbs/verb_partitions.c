@@ -104,10 +104,8 @@ static status run(struct survey *survey, struct remote *remote, const char *wher
     options.schema = table->schema;
     options.filter = where != NULL ? &survey->filter : NULL;
     TRY(scan_specs_of(table, &survey->arena, &survey->diag, &options.specs));
-    TRY(snapshot_read_lines(&reader.base, table_current_json(table), &survey->arena, &survey->diag,
-                            &lines, &count));
-    TRY(snapshot_check_totals(table_current_json(table), lines, count, table->properties,
-                              table->format_version, &survey->diag));
+    TRY(snapshot_read_lines(&reader.base, table, table_current_json(table), &survey->arena,
+                            &survey->diag, &lines, &count));
     if (survey->is_brief && is_large(lines, count))
         return FAIL(&survey->diag, TOO_LARGE, "the table has many manifests");
     table_scan_init(&scan, &options, &survey->arena, &survey->diag);

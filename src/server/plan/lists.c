@@ -58,7 +58,7 @@ static status read_list(struct plan_scan *scan, int64_t snapshot_id, struct aren
     if (snapshot == NULL)
         return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot find snapshot with ID %lld",
                     (long long)snapshot_id);
-    TRY(snapshot_read_lines(scan->input->reader, snapshot, scratch, diag, &lines, &count));
+    TRY(snapshot_read_unchecked(scan->input->reader, snapshot, scratch, diag, &lines, &count));
     TRY(check_totals(scan->input->table, snapshot, lines, count, diag));
     for (size_t i = 0; i < count; i++) {
         if (is_in_window(scan, &lines[i], snapshot_id, *ordinal))

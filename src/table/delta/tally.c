@@ -47,7 +47,7 @@ status delta_tally_snapshot(struct foreign_store *store, const struct json *snap
     size_t count = 0;
     *out = (struct delta_tally){.files = 0};
     TRY(foreign_blame(
-        snapshot_read_lines(&store->reader, snapshot, arena, diag, &all.lines, &count),
+        snapshot_read_unchecked(&store->reader, snapshot, arena, diag, &all.lines, &count),
         json_text(snapshot, "manifest-list"), diag));
     TRY(ALLOCATE(arena, all.tallies, count + 1, diag));
     TRY(store->each(store, count, take_manifest, &all, diag));

@@ -213,8 +213,9 @@ static status carry_all(struct carry *carry)
     struct foreign_snapshot *snapshot = carry->snapshot;
     struct manifest_file *lines = NULL;
     size_t count = 0, small = 0;
-    TRY(snapshot_read_lines(&snapshot->draft->store->reader, snapshot->writer.base.parent,
-                            &snapshot->arena, carry->diag, &lines, &count));
+    TRY(snapshot_read_lines(&snapshot->draft->store->reader, snapshot->writer.base.metadata,
+                            snapshot->writer.base.parent, &snapshot->arena, carry->diag, &lines,
+                            &count));
     bool *is_touched = ARENA_ARRAY(&snapshot->arena, bool, count + 1);
     if (is_touched == NULL)
         return NO_MEMORY(carry->diag);

@@ -115,8 +115,8 @@ static status read_manifest(struct check *check, const struct manifest_file *lin
 static status read_side(struct check *check, const struct json *snapshot,
                         struct snapshot_side *side)
 {
-    return snapshot_read_lines(check->reader, snapshot, check->arena, check->diag, &side->lines,
-                               &side->count);
+    return snapshot_read_unchecked(check->reader, snapshot, check->arena, check->diag, &side->lines,
+                                   &side->count);
 }
 
 static bool has_deletes(const struct snapshot_side *side)

@@ -364,8 +364,8 @@ static status replace_all(struct run *run, struct arena *arena, struct replaced 
     TRY(paths_init(&run->removed_deletes, request->removed_deletes, request->removed_delete_count,
                    arena, run->diag));
     if (!request->has_lines)
-        TRY(snapshot_read_lines(run->reader, request->base.parent, arena, run->diag, &read,
-                                &count));
+        TRY(snapshot_read_lines(run->reader, request->base.metadata, request->base.parent, arena,
+                                run->diag, &read, &count));
     const struct manifest_file *lines = request->has_lines ? request->lines : read;
     TRY(filter_data(run, lines, count));
     TRY(collect_missing(run, arena, out));

@@ -354,7 +354,8 @@ status rewrite_manifests(const struct rewrite_manifests *request, struct lake_re
     ASSERT(request->target_bytes > 0);
     *out = (struct rewritten_manifests){.changed = false};
     TRY(snapshot_writer_init(&run.writer, &request->base, arena, diag));
-    TRY(snapshot_read_lines(reader, request->base.parent, arena, diag, &lines, &count));
+    TRY(snapshot_read_lines(reader, request->base.metadata, request->base.parent, arena, diag,
+                            &lines, &count));
     TRY(find_parts(&run, lines, count));
     if (choose(&run, &out->is_all))
         return rewrite(&run, out);
@@ -379,7 +380,8 @@ status rewrite_manifests_again(const struct rewrite_manifests *request,
     size_t count = 0;
     size_t still_there = 0;
     TRY(snapshot_writer_init(&run.writer, &request->base, arena, diag));
-    TRY(snapshot_read_lines(reader, request->base.parent, arena, diag, &lines, &count));
+    TRY(snapshot_read_lines(reader, request->base.metadata, request->base.parent, arena, diag,
+                            &lines, &count));
     for (size_t i = 0; i < count; i++) {
         bool goes = is_replaced(before, lines[i].path);
         still_there += goes;

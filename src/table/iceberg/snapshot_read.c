@@ -111,9 +111,9 @@ static status read_named(struct lake_reader *reader, const struct json *snapshot
     return OK;
 }
 
-status snapshot_read_lines(struct lake_reader *reader, const struct json *snapshot,
-                           struct arena *arena, struct diag *diag, struct manifest_file **out,
-                           size_t *out_count)
+status snapshot_read_unchecked(struct lake_reader *reader, const struct json *snapshot,
+                               struct arena *arena, struct diag *diag, struct manifest_file **out,
+                               size_t *out_count)
 {
     struct str location;
     struct buf lines;
@@ -129,6 +129,15 @@ status snapshot_read_lines(struct lake_reader *reader, const struct json *snapsh
     *out = BUF_ITEMS(lines, struct manifest_file);
     *out_count = BUF_COUNT(lines, struct manifest_file);
     return buf_finish(&lines, "the lines of a manifest list", diag);
+}
+
+status snapshot_read_lines(struct lake_reader *reader, const struct table *table,
+                           const struct json *snapshot, struct arena *arena, struct diag *diag,
+                           struct manifest_file **out, size_t *out_count)
+{
+    TRY(snapshot_read_unchecked(reader, snapshot, arena, diag, out, out_count));
+    return snapshot_check_totals(snapshot, *out, *out_count, table->properties,
+                                 table->format_version, diag);
 }
 
 static status count_live(void *context, const struct manifest_entry *entry)

@@ -8,6 +8,7 @@
  */
 #include "base/json.h"
 #include "table/iceberg/data_file.h"
+#include "table/iceberg/table.h"
 
 /* Reads the files of a table. */
 struct lake_reader {
@@ -21,11 +22,17 @@ enum { LAKE_EXPECTED_MAX = 32 };
 /*
  * Reads the entries of a snapshot's manifest list into the arena. `snapshot` NULL: no entries. A
  * table of version 1 may lack the list or the numbers of files. Then the manifests are read for
- * them. UNSUPPORTED: the manifests are encrypted.
+ * them. UNSUPPORTED: the manifests are encrypted. INVALID: the list is cut off
+ * (snapshot_check_totals), so whatever is built on it would lack files or deletes.
  */
-status snapshot_read_lines(struct lake_reader *reader, const struct json *snapshot,
-                           struct arena *arena, struct diag *diag, struct manifest_file **out,
-                           size_t *out_count);
+status snapshot_read_lines(struct lake_reader *reader, const struct table *table,
+                           const struct json *snapshot, struct arena *arena, struct diag *diag,
+                           struct manifest_file **out, size_t *out_count);
+/* Does not compare the totals. It is for callers that compare the list themselves, or only check
+ * what a client has written. */
+status snapshot_read_unchecked(struct lake_reader *reader, const struct json *snapshot,
+                               struct arena *arena, struct diag *diag, struct manifest_file **out,
+                               size_t *out_count);
 /* Reads one manifest of a snapshot. INVALID: it is cut off (manifest_is_cut). */
 status snapshot_read_manifest(struct lake_reader *reader, const struct manifest_file *line,
                               struct arena *arena, struct diag *diag, struct str *out);

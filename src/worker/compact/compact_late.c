@@ -89,8 +89,8 @@ static status read_live(struct compact_job *job, const struct table *head, struc
     struct table_scan scan;
     size_t count;
     status result = OK;
-    TRY(snapshot_read_lines(options.reader, table_current_json(head), look->arena, diag, &lines,
-                            &count));
+    TRY(snapshot_read_lines(options.reader, head, table_current_json(head), look->arena, diag,
+                            &lines, &count));
     options.streams_deletes = true;
     TRY(scan_specs_of(head, look->arena, diag, &options.specs));
     table_scan_init(&scan, &options, look->arena, diag);

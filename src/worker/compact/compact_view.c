@@ -30,16 +30,14 @@ status compact_view_open(struct compact_job *job, const struct json *where, stru
     TRY(remote_table_load(job->task->remote, &view->arena, diag, &job->table));
     TRY(scan_specs_of(job->table.metadata, &view->arena, diag, &view->specs));
     TRY(read_where(job, where, diag));
-    TRY(snapshot_read_lines(&job->cache.reader, table_current_json(job->table.metadata),
-                            &view->arena, diag, &view->lines, &view->line_count));
+    TRY(snapshot_read_lines(&job->cache.reader, job->table.metadata,
+                            table_current_json(job->table.metadata), &view->arena, diag,
+                            &view->lines, &view->line_count));
     for (const struct manifest_file *line = view->lines;
          line != NULL && line < view->lines + view->line_count; line++)
         *(line->content == MANIFEST_DATA ? &view->data_files : &view->delete_files) +=
             (uint64_t)line->added_files + (uint64_t)line->existing_files;
-    /* A list that was cut off may lack deletes, and new files would keep those rows for good. */
-    const struct table *table = job->table.metadata;
-    return snapshot_check_totals(table_current_json(table), view->lines, view->line_count,
-                                 table->properties, table->format_version, diag);
+    return OK;
 }
 
 void compact_view_close(struct compact_job *job)

@@ -221,7 +221,8 @@ static status keep_parent(struct attempt *a, const struct change *change,
     struct remote_reader reader = remote_reader(&change->head);
     struct manifest_file *lines;
     size_t count;
-    TRY(snapshot_read_lines(&reader.base, change->base.parent, a->arena, a->diag, &lines, &count));
+    TRY(snapshot_read_lines(&reader.base, change->base.metadata, change->base.parent, a->arena,
+                            a->diag, &lines, &count));
     for (size_t i = 0; i < count; i++)
         if (lines[i].added_files > 0 || lines[i].existing_files > 0)
             TRY(snapshot_writer_keep(writer, &lines[i], a->diag));

@@ -258,8 +258,9 @@ static status list_manifests(struct live_files *rows, struct diag *diag, struct 
     struct remote_reader reader = remote_reader(rows->table);
     struct manifest_file *lines;
     size_t all, count = 0;
-    TRY(snapshot_read_lines(&reader.base, table_current_json(rows->table->metadata), &rows->arena,
-                            diag, &lines, &all));
+    TRY(snapshot_read_lines(&reader.base, rows->table->metadata,
+                            table_current_json(rows->table->metadata), &rows->arena, diag, &lines,
+                            &all));
     for (size_t i = 0; i < all; i++)
         if (lines[i].added_files > 0 || lines[i].existing_files > 0)
             lines[count++] = lines[i];

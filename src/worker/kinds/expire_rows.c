@@ -168,8 +168,9 @@ static status find_files(struct expiry *expiry, struct diag *diag)
     struct remote_reader reader = remote_reader(&expiry->table);
     struct manifest_file *lines = NULL;
     size_t count = 0;
-    TRY(snapshot_read_lines(&reader.base, table_current_json(expiry->table.metadata),
-                            &expiry->arena, diag, &lines, &count));
+    TRY(snapshot_read_lines(&reader.base, expiry->table.metadata,
+                            table_current_json(expiry->table.metadata), &expiry->arena, diag,
+                            &lines, &count));
     for (size_t i = 0; i < count; i++) {
         TRY(worker_task_check(expiry->task, diag));
         if (lines[i].content == MANIFEST_DATA)

@@ -258,7 +258,8 @@ static status move_all(struct mover *mover, struct diag *diag)
     struct remote_reader reader = remote_reader(&mover->table);
     struct manifest_file *lines = NULL;
     size_t line_count = 0;
-    TRY(snapshot_read_lines(&reader.base, snapshot, &mover->arena, diag, &lines, &line_count));
+    TRY(snapshot_read_lines(&reader.base, mover->table.metadata, snapshot, &mover->arena, diag,
+                            &lines, &line_count));
     size_t done = manifest_walk_begin(&walk, mover->task, &mover->table, lines, line_count, &state);
     take_over(mover, state);
     for (size_t i = done; i < line_count; i++) {

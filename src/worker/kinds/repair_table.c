@@ -150,8 +150,8 @@ static status find_losses(struct repair *repair, struct diag *diag)
     const struct table_snapshot *snapshot = NULL;
     size_t count = 0;
     TRY(find_list(repair, diag, &snapshot));
-    TRY(snapshot_read_lines(&reader.base, snapshot->json, repair->task->arena, diag, &repair->lines,
-                            &count));
+    TRY(snapshot_read_lines(&reader.base, repair->table.metadata, snapshot->json,
+                            repair->task->arena, diag, &repair->lines, &count));
     for (size_t i = 0; i < count; i++) {
         const struct manifest_file line = repair->lines[i];
         TRY(take_manifest(repair, &line, diag));

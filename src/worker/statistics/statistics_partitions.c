@@ -15,8 +15,8 @@ static status add_manifests(struct statistics *work, struct partition_stats *sta
 {
     struct manifest_file *lines;
     size_t count = 0;
-    TRY(snapshot_read_lines(&work->job.cache.reader, work->snapshot->json, work->job.task->arena,
-                            diag, &lines, &count));
+    TRY(snapshot_read_lines(&work->job.cache.reader, work->job.table.metadata, work->snapshot->json,
+                            work->job.task->arena, diag, &lines, &count));
     for (size_t i = 0; i < count; i++) {
         TRY(worker_task_check(work->job.task, diag));
         TRY(snapshot_visit_manifest(&work->job.cache.reader, &lines[i], false, add_entry, stats,

@@ -155,8 +155,8 @@ static struct live compare(struct model *table)
     struct manifest_file *lines = NULL;
     struct live live = {0};
     size_t count = 0;
-    assert_true(is_ok(snapshot_read_lines(&table->reader, snapshot, &table->arena, &table->diag,
-                                          &lines, &count)));
+    assert_true(is_ok(snapshot_read_unchecked(&table->reader, snapshot, &table->arena, &table->diag,
+                                              &lines, &count)));
     for (size_t i = 0; i < count; i++) {
         struct data_reader *reader = NULL;
         struct data_entry entry;
@@ -690,8 +690,8 @@ static struct str shorten(struct model *table, bool with_list)
     struct buf names;
     size_t count = 0;
     buf_init(&names, &table->arena, 1 << 20);
-    assert_true(is_ok(snapshot_read_lines(&table->reader, base_of(table).parent, &table->arena,
-                                          &table->diag, &lines, &count)));
+    assert_true(is_ok(snapshot_read_unchecked(&table->reader, base_of(table).parent, &table->arena,
+                                              &table->diag, &lines, &count)));
     manifest_list_begin(&writer, &table->arena, 1 << 20, &head);
     for (size_t i = 0; i < count; i++) {
         lines[i].added_files = lines[i].deleted_files = lines[i].existing_rows = -1;
@@ -758,8 +758,8 @@ static void give_row_ids_to_deletes(struct model *table, int64_t first_row_id)
     struct manifest_file *lines = NULL;
     size_t count = 0;
     size_t changed = 0;
-    assert_true(is_ok(snapshot_read_lines(&table->reader, snapshot, &table->arena, &table->diag,
-                                          &lines, &count)));
+    assert_true(is_ok(snapshot_read_unchecked(&table->reader, snapshot, &table->arena, &table->diag,
+                                              &lines, &count)));
     manifest_list_begin(&writer, &table->arena, 1 << 20, &head);
     for (size_t i = 0; i < count; i++) {
         if (lines[i].content == MANIFEST_DELETES) {
@@ -814,8 +814,8 @@ static void test_impossible_counts_lose_no_manifest(void **state)
     (void)state;
     fill(&table, 2);
     request.base = base_of(&table);
-    assert_true(is_ok(snapshot_read_lines(&table.reader, request.base.parent, &table.arena, NULL,
-                                          &lines, &count)));
+    assert_true(is_ok(snapshot_read_unchecked(&table.reader, request.base.parent, &table.arena,
+                                              NULL, &lines, &count)));
     lines[0].existing_files = INT64_MAX;
     manifest_list_begin(&writer, &table.arena, 1 << 20, &head);
     assert_true(is_ok(manifest_list_add(&writer, &lines[0], NULL)));

@@ -276,8 +276,8 @@ static status each_own(struct delta_job *job, const struct snapshot_side *side,
 static status read_side(struct delta_job *job, const struct json *snapshot,
                         struct snapshot_side *out)
 {
-    return foreign_blame(snapshot_read_lines(&job->store->reader, snapshot, job->arena, job->diag,
-                                             &out->lines, &out->count),
+    return foreign_blame(snapshot_read_lines(&job->store->reader, job->request->table, snapshot,
+                                             job->arena, job->diag, &out->lines, &out->count),
                          json_text(snapshot, "manifest-list"), job->diag);
 }
 

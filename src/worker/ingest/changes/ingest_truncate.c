@@ -121,8 +121,8 @@ status ingest__remove_all_files(const struct remote_table *table, struct snapsho
     struct remote_reader reader = remote_reader(table);
     struct manifest_file *lines;
     size_t count;
-    TRY(snapshot_read_lines(&reader.base, writer->base.parent, writer->arena, diag, &lines,
-                            &count));
+    TRY(snapshot_read_lines(&reader.base, writer->base.metadata, writer->base.parent, writer->arena,
+                            diag, &lines, &count));
     for (size_t i = 0; i < count; i++) {
         struct removal removal = {.writer = writer};
         if (lines[i].added_files == 0 && lines[i].existing_files == 0)
