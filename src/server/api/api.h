@@ -3,6 +3,7 @@
 /*
  * api.h - the APIs over a node, Iceberg's REST and etcd's gRPC: one handler for the HTTP server.
  */
+#include "io/catalog/body_cache.h"
 #include "io/net/http/http.h"
 #include "io/net/pool.h"
 #include "io/net/seal.h"
@@ -12,7 +13,6 @@
 #include "server/api/etcd/etcd.h"
 #include "server/api/events.h"
 #include "server/api/hive/hive.h"
-#include "server/background/publish/body_cache.h"
 #include "server/background/publish/publisher.h"
 #include "server/conditions/board.h"
 #include "state/catalog/catalog.h"

@@ -6,7 +6,7 @@
 
 #include "base/condition.h"
 #include "io/catalog/name.h"
-#include "server/background/foreign/files.h"
+#include "io/catalog/table_files.h"
 #include "state/catalog/delta/delta.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"

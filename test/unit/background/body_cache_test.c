@@ -3,7 +3,7 @@
  * body_cache_test.c - kept answers: the right bytes under the right key, within the budget, alive
  * while in use.
  */
-#include "server/background/publish/body_cache.h"
+#include "io/catalog/body_cache.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

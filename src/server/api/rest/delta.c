@@ -3,8 +3,8 @@
  * delta.c - reads and writes the files for which an evaluation waits (state/catalog/delta/delta.h),
  * and those of a table of another format that is registered. Pool thread.
  */
+#include "io/catalog/table_files.h"
 #include "server/api/rest/call.h"
-#include "server/background/foreign/files.h"
 
 enum { TRIES_MAX = 30, PATIENCE_S = 60 };
 

@@ -7,7 +7,7 @@
  * the files that are beyond the log's retention.
  */
 #include "base/property.h"
-#include "server/background/foreign/files.h"
+#include "io/catalog/table_files.h"
 #include "server/background/scheduler/catalog_work.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"

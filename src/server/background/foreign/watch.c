@@ -14,9 +14,9 @@
 #include "server/background/foreign/watch.h"
 
 #include "base/id_set.h"
+#include "io/catalog/table_files.h"
 #include "io/net/parallel.h"
 #include "replica/node/proposal.h"
-#include "server/background/foreign/files.h"
 #include "server/background/loop.h"
 #include "state/catalog/delta/delta.h"
 

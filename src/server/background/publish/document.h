@@ -7,8 +7,8 @@
  * A run of old snapshots (catalog.h) is read and compressed once for all documents that contain it:
  * every later version of the table, its loads, the answers to its commits and its metadata files.
  */
+#include "io/catalog/body_cache.h"
 #include "io/net/http/http_coding.h"
-#include "server/background/publish/body_cache.h"
 #include "state/catalog/catalog.h"
 
 struct document;

@@ -9,8 +9,8 @@
  * those of different objects at the same time (writers.h).
  */
 #include "base/metric.h"
+#include "io/catalog/body_cache.h"
 #include "replica/node/node.h"
-#include "server/background/publish/body_cache.h"
 #include "server/background/stores.h"
 
 struct gate;

@@ -13,7 +13,7 @@
 
 #include "io/net/pool.h"
 #include "server/background/damage.h"
-#include "server/background/foreign/files.h"
+#include "server/background/foreign/delta_publish.h"
 #include "server/background/publish/document.h"
 #include "server/background/publish/publish_traces.h"
 

@@ -7,7 +7,7 @@
  * take long, so no snapshot of the state is open. `change` runs on the core thread, in the log
  * entry that ends the task.
  */
-#include "server/background/publish/body_cache.h"
+#include "io/catalog/body_cache.h"
 #include "server/background/removal/gate.h"
 #include "server/background/removal/handover.h"
 #include "server/background/removal/orphan_files.h"

@@ -4,8 +4,8 @@
  * scheduler.h - the leader's part of the scheduler: changes of jobs that are due by time, and the
  * tasks of the queue "catalog", whose whole work is a change of the catalog.
  */
+#include "io/catalog/body_cache.h"
 #include "replica/node/node.h"
-#include "server/background/publish/body_cache.h"
 #include "server/background/stores.h"
 #include "state/access/audit.h"
 #include "state/catalog/catalog.h"

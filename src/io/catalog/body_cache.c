@@ -6,7 +6,7 @@
  * C2  An entry in use (references > 0) may be taken out of the table. Its memory is freed with the
  *     last reference.
  */
-#include "server/background/publish/body_cache.h"
+#include "io/catalog/body_cache.h"
 
 #include "base/alloc.h"
 
