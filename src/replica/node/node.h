@@ -129,11 +129,16 @@ struct node_read {
 
 /* --- forwarding a request to the leader --- */
 
+#define NODE_PATIENCE_NS UINT64_C(15000000000)
+
 /* The owner keeps it until `done`, as with a read. The leader's options.forwarded gets `bytes`. */
 struct node_forward {
     struct str bytes;
     uint64_t deadline_ns; /* monotonic */
     bool may_repeat;      /* reads, and writes with an idempotency key */
+    /* For long work. Until this time, the deadline stays NODE_PATIENCE_NS ahead for as long as the
+     * node that has the request is connected and leads. */
+    uint64_t patient_until_ns;
     /* OK with the leader's reply (borrowed). UNAVAILABLE: certainly not carried out.
      * COMMIT_UNKNOWN: the request was sent, but no answer came. */
     void (*done)(struct node_forward *self, status result, struct str reply);

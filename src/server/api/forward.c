@@ -7,6 +7,7 @@
 #include "io/net/http/grpc.h"
 
 enum { TIMEOUT_MS = 15000, GRPC_TIMEOUT_MS = 7000 }; /* the second one is etcd's */
+static const uint64_t long_work_ns = UINT64_C(6) * 3600 * 1000000000;
 
 struct forwarding {
     struct http_exchange *exchange;
@@ -76,7 +77,7 @@ static status write_request(struct forwarding *call, enum forward_port port, str
 }
 
 void forward_exchange(struct node *node, struct env *env, struct http_exchange *exchange,
-                      enum forward_port port, bool may_repeat,
+                      enum forward_port port, unsigned flags,
                       void (*failed)(struct http_exchange *exchange, int32_t code,
                                      const struct diag *diag))
 {
@@ -93,7 +94,9 @@ void forward_exchange(struct node *node, struct env *env, struct http_exchange *
     exchange->user = call;
     call->forward.done = forwarded;
     call->forward.diag = &call->diag;
-    call->forward.may_repeat = may_repeat;
+    call->forward.may_repeat = (flags & FORWARD_MAY_REPEAT) != 0;
+    if ((flags & FORWARD_MAY_TAKE_HOURS) != 0)
+        call->forward.patient_until_ns = env->ops->monotonic_ns(env) + long_work_ns;
     uint64_t timeout_ms = grpc_is_request(exchange) ? GRPC_TIMEOUT_MS : TIMEOUT_MS;
     call->forward.deadline_ns =
         u64_min(env->ops->monotonic_ns(env) + timeout_ms * 1000000, grpc_deadline_ns(exchange));

@@ -11,13 +11,18 @@
 #include "replica/node/node.h"
 #include "server/api/forward_wire.h"
 
+enum {
+    FORWARD_MAY_REPEAT = 1,    /* The request may be carried out twice. */
+    FORWARD_MAY_TAKE_HOURS = 2 /* Its answer may wait for work on all files of a table. */
+};
+
 /* False for a request that was forwarded here. */
 bool forward_may(const struct http_exchange *exchange);
 /* Takes over the exchange, and answers it with the leader's answer. If there is none, `failed`
  * answers (NULL: http_respond_status), with UNAVAILABLE (certainly not carried out) or
- * COMMIT_UNKNOWN. `may_repeat`: the request may be carried out twice. Loop thread. */
+ * COMMIT_UNKNOWN. Loop thread. */
 void forward_exchange(struct node *node, struct env *env, struct http_exchange *exchange,
-                      enum forward_port port, bool may_repeat,
+                      enum forward_port port, unsigned flags,
                       void (*failed)(struct http_exchange *exchange, int32_t code,
                                      const struct diag *diag));
 

@@ -154,6 +154,9 @@ void replica__forwards_round(struct replica *replica, uint64_t *deadline_ns)
 {
     for (struct node_forward *forward = replica->forwards, *next; forward != NULL; forward = next) {
         next = forward->next;
+        if (replica->now_ns < forward->patient_until_ns && forward->sent_to != 0 &&
+            forward->sent_to == raft_leader(replica->raft))
+            forward->deadline_ns = replica->now_ns + NODE_PATIENCE_NS;
         if (forward->deadline_ns <= replica->now_ns) {
             unlink_forward(replica, forward);
             finish(replica, forward, no_answer(forward), STR(""));

@@ -186,7 +186,7 @@ struct change_call {
 static void change_forward(struct change_call *call)
 {
     const struct api *api = call->admin->api;
-    forward_exchange(api->node, api->env, call->exchange, FORWARD_ADMIN, false, NULL);
+    forward_exchange(api->node, api->env, call->exchange, FORWARD_ADMIN, 0, NULL);
 }
 
 static void change_answer(struct http_exchange *exchange)

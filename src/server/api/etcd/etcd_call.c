@@ -140,7 +140,7 @@ void etcd__forward(struct http_exchange *exchange)
 {
     const struct etcd_call *call = exchange->user;
     forward_exchange(call->etcd->node, call->etcd->env, exchange, FORWARD_API,
-                     call->method->may_repeat, not_forwarded);
+                     call->method->may_repeat ? FORWARD_MAY_REPEAT : 0U, not_forwarded);
 }
 
 /* The write is done, with call->result. */

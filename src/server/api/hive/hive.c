@@ -35,7 +35,8 @@ static void send_to_leader(struct hive_call *self)
 
     diag_reset(self->diag);
     self->call.exchange->helper = self;
-    forward_exchange(api->node, api->env, self->call.exchange, FORWARD_API, self->may_repeat,
+    forward_exchange(api->node, api->env, self->call.exchange, FORWARD_API,
+                     (self->may_repeat ? FORWARD_MAY_REPEAT : 0U) | FORWARD_MAY_TAKE_HOURS,
                      forward_failed);
 }
 

@@ -55,7 +55,7 @@ static void fail(struct manage_call *call, status result)
 static void send_to_leader(struct http_exchange *exchange)
 {
     const struct manage_call *call = exchange->user;
-    forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API, false, NULL);
+    forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API, 0, NULL);
 }
 
 /* --- reads and checks --- */

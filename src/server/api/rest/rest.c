@@ -29,14 +29,20 @@ static struct catalog_context context_of(struct api_call *call, struct kv_reader
 
 /* Jobs may wait long for the files of a warehouse, for keys to them, or for the publisher. Then
  * they delay only jobs that wait for the same. */
-enum job_wait { JOB_NEVER_WAITS, JOB_WAITS_FOR_FILES, JOB_WAITS_FOR_KEYS, JOB_WAITS_FOR_PUBLISHER };
+enum job_wait {
+    JOB_NEVER_WAITS,
+    JOB_WAITS_FOR_FILES,
+    JOB_WAITS_FOR_KEYS,
+    JOB_WAITS_FOR_PUBLISHER,
+    JOB_WAITS_FOR_TABLE
+};
 
 static uint64_t what_it_waits_for(const struct api_call *call, enum job_wait wait)
 {
     struct str warehouse = call->request.warehouse;
     if (warehouse.size == 0)
         warehouse = call->api->options->default_warehouse;
-    return wait == JOB_NEVER_WAITS ? 0 : str_hash(warehouse) << 2 | wait;
+    return wait == JOB_NEVER_WAITS ? 0 : str_hash(warehouse) << 3 | wait;
 }
 
 static status job_run(struct pool_job *job)
@@ -266,13 +272,39 @@ static void start_read(struct api_call *call)
 
 /* --- writes: evaluated on the leader's core thread --- */
 
+/* Imports do, and so do the commits that turn a Delta log on, adopt it or release it. */
+static bool may_read_all_files(const struct api_call *call)
+{
+    const struct json *update;
+    for (struct json_iter iter = json_iter(json_get(call->sent, "updates"));
+         call->request.op == CATALOG_TABLE_COMMIT && json_next(&iter, NULL, &update);) {
+        const struct json *properties = json_get(update, "updates");
+        if (json_get(properties, DELTA_ENABLED) != NULL ||
+            json_get(properties, DELTA_WRITERS) != NULL)
+            return true;
+    }
+    struct str location = json_text(call->sent, "metadata-location");
+    return call->request.op == CATALOG_TABLE_REGISTER &&
+           (str_is(location, HIVE_ADOPTED_FILE) ||
+            followed_format_detect(location, &location) != NULL);
+}
+
+/* Else a few imports would take all threads that the warehouse's commits need. */
+static enum job_wait wait_for_files(const struct api_call *call)
+{
+    return may_read_all_files(call) ? JOB_WAITS_FOR_TABLE : JOB_WAITS_FOR_FILES;
+}
+
 /* The leader carries out the request as the client sent it. With an idempotency key it may be sent
  * there twice, and so may a Delta commit. */
 static void send_to_leader(struct http_exchange *exchange)
 {
     const struct api_call *call = exchange->user;
-    forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API,
-                     call->request.has_idempotency_key || call->delta.has_commit, NULL);
+    forward_exchange(
+        call->api->node, call->api->env, exchange, FORWARD_API,
+        (call->request.has_idempotency_key || call->delta.has_commit ? FORWARD_MAY_REPEAT : 0U) |
+            (may_read_all_files(call) ? FORWARD_MAY_TAKE_HOURS : 0U),
+        NULL);
 }
 
 static status authorize_request(struct command *command, struct access_context *access)
@@ -399,7 +431,7 @@ static bool prepares_delta(struct api_call *call)
     if (!call->delta.is_waiting || call->result.code != STATUS_UNAVAILABLE)
         return false;
     diag_reset(&call->diag);
-    run_on_pool(call, JOB_WAITS_FOR_FILES, call__prepare_delta, write_after_reading);
+    run_on_pool(call, wait_for_files(call), call__prepare_delta, write_after_reading);
     return true;
 }
 
@@ -502,7 +534,7 @@ static void register_if_allowed(struct http_exchange *exchange)
     if (call->lacks_file)
         call__submit_write(call);
     else
-        run_on_pool(call, JOB_WAITS_FOR_FILES, call__read_metadata_file, write_after_reading);
+        run_on_pool(call, wait_for_files(call), call__read_metadata_file, write_after_reading);
 }
 
 /* --- entry --- */
