@@ -108,9 +108,8 @@ static status add_action(void *context, const struct delta_action *action, struc
     TRY(json_parse_buf(&text, diag, &input.row));
     TRY(rows_add(checkpoint->batch, &input, diag));
     checkpoint->files += action->kind == DELTA_ADD;
-    if (++checkpoint->actions % 4096 != 0 || store->progress == NULL)
-        return OK;
-    return store->progress(store, checkpoint->files, diag);
+    checkpoint->actions++;
+    return foreign_progress(store, 1, diag);
 }
 
 /* The writer of rows takes a table, so the checkpoint is described as one. */

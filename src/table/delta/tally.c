@@ -62,6 +62,7 @@ status delta_tally_snapshot(struct foreign_store *store, const struct json *snap
 struct adds {
     struct delta_tally *tally;
     delta_check_add *check;
+    struct foreign_store *store;
 };
 
 static status take_add(void *context, const struct delta_action *add, struct diag *diag)
@@ -69,6 +70,7 @@ static status take_add(void *context, const struct delta_action *add, struct dia
     const struct adds *adds = context;
     count_file(adds->tally, add->key);
     i64_count(&adds->tally->deleted_rows, json_i64_or(add->vector, "cardinality", 0));
+    TRY(foreign_progress(adds->store, 1, diag));
     return adds->check == NULL ? OK : adds->check(add, diag);
 }
 
@@ -89,7 +91,7 @@ status delta_tally_check(struct foreign_store *store, const struct delta_segment
 {
     struct delta_tally log = {.files = 0};
     const struct delta_reading reading = {store, 1U << DELTA_ADD, .take = take_add,
-                                          .context = &(struct adds){&log, check},
+                                          .context = &(struct adds){&log, check, store},
                                           .is_literal = true};
     TRY(delta_replay(segment, &reading, diag));
     bool has_same_files = log.files == snapshot->files && log.keys == snapshot->keys;

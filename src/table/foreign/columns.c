@@ -217,6 +217,8 @@ status foreign_columns_parse(struct foreign_columns *columns, struct str schema,
     ASSERT(columns->is_mapped || !columns->is_mapped_by_id);
     columns->root.name = STR("(all)");
     columns->rule = STR("");
+    columns->schema = schema;
+    columns->partition_names = partitions;
     TRY(foreign_blame(json_parse_document(arena, schema, diag, &json), STR("the table's schema"),
                       diag));
     TRY(parse_type(&parser, json, STR(""), 0, &columns->root));

@@ -35,6 +35,8 @@ struct foreign_columns {
     bool has_variant;   /* or another type that needs format version 3 */
     const struct foreign_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;
+    struct str schema; /* These two are what was parsed. */
+    const struct json *partition_names;
     struct str rule; /* a constraint that tarn cannot check, in words; empty: there is none */
 };
 

@@ -101,8 +101,8 @@ static status write_history(const struct foreign_draft *draft, struct buf *out)
     return OK;
 }
 
-status foreign_draft_write_metadata(const struct foreign_draft *draft, const struct buf *properties,
-                                    struct str *out_location)
+static status write_table(const struct foreign_draft *draft, const struct buf *properties,
+                          bool with_history, struct str *out_text)
 {
     const struct table *table = &draft->table;
     struct buf out;
@@ -127,11 +127,28 @@ status foreign_draft_write_metadata(const struct foreign_draft *draft, const str
     }
     buf_byte(&out, ']');
     TRY(write_properties(draft, properties, &out));
-    TRY(write_history(draft, &out));
+    if (with_history)
+        TRY(write_history(draft, &out));
     buf_byte(&out, '}');
-    TRY(buf_finish(&out, "the metadata of a table", draft->diag));
+    *out_text = buf_view(&out);
+    return buf_finish(&out, "the metadata of a table", draft->diag);
+}
+
+status foreign_draft_write_definition(const struct foreign_draft *draft, struct str *out)
+{
+    struct buf none;
+    buf_init(&none, draft->arena, 0);
+    return write_table(draft, &none, false, out);
+}
+
+status foreign_draft_write_metadata(const struct foreign_draft *draft, const struct buf *properties,
+                                    struct str *out_location)
+{
+    const struct table *table = &draft->table;
+    struct str text;
+    TRY(write_table(draft, properties, true, &text));
     *out_location =
         arena_printf(draft->arena, "%.*s/00000-%.*s.metadata.json",
                      STR_ARG(table_property(table, "write.metadata.path")), STR_ARG(table->uuid));
-    return foreign_put(draft->store, *out_location, buf_view(&out), draft->diag);
+    return foreign_put(draft->store, *out_location, text, draft->diag);
 }

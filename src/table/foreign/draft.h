@@ -72,6 +72,8 @@ void foreign_write_property(struct buf *out, struct str name, struct str value);
 /* Stores the first metadata file of a draft that was created. `properties` has such members. */
 status foreign_draft_write_metadata(const struct foreign_draft *draft, const struct buf *properties,
                                     struct str *out_location);
+/* The same metadata as a text, without snapshots and without these properties. */
+status foreign_draft_write_definition(const struct foreign_draft *draft, struct str *out);
 void foreign_update_property(const char *name, struct str value, struct buf *updates);
 /* The table's name mapping; NULL: it has none. ILLEGAL_ARGUMENT. */
 status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,

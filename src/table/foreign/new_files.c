@@ -86,7 +86,7 @@ static status store_one(void *context, size_t index, struct diag *diag)
     return foreign_put(files->store, files->items[index].location, files->items[index].bytes, diag);
 }
 
-status foreign_snapshot_flush(struct foreign_snapshot *snapshot)
+status foreign__flush_here(struct foreign_snapshot *snapshot)
 {
     struct foreign_draft *draft = snapshot->draft;
     struct foreign_store *store = draft->store;
@@ -113,8 +113,7 @@ status foreign_snapshot_flush(struct foreign_snapshot *snapshot)
             TRY(put_positions(snapshot, one));
     }
     TRY(store->each(store, vectors.count, store_one, &vectors, draft->diag));
-    snapshot->files_done += count;
-    return store->progress == NULL ? OK : store->progress(store, snapshot->files_done, draft->diag);
+    return foreign_progress(store, count, draft->diag);
 }
 
 /* Begins the next file of the batch. */
@@ -162,7 +161,7 @@ static bool is_in_partition(const struct data_file *file, const struct data_file
     return true;
 }
 
-status foreign_snapshot_add(struct foreign_snapshot *snapshot, const struct foreign_file *add)
+status foreign__add_here(struct foreign_snapshot *snapshot, const struct foreign_file *add)
 {
     const struct data_file *known = add->known;
     struct foreign_draft *draft = snapshot->draft;
@@ -185,5 +184,5 @@ status foreign_snapshot_add(struct foreign_snapshot *snapshot, const struct fore
         one->file = *known;
     if (add->vector != NULL)
         TRY(json_copy(&one->arena, add->vector, draft->diag, &one->vector));
-    return ++snapshot->file_count == FOREIGN_BATCH ? foreign_snapshot_flush(snapshot) : OK;
+    return ++snapshot->file_count == FOREIGN_BATCH ? foreign__flush_here(snapshot) : OK;
 }

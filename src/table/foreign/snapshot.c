@@ -4,6 +4,8 @@
  */
 #include "table/foreign/snapshot.h"
 
+#include "table/foreign/parts.h"
+
 enum { MANIFEST_TARGET_BYTES = 8 << 20 };
 
 status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct foreign_draft *draft)
@@ -22,6 +24,7 @@ status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct foreign_d
     arena_init(&snapshot->arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
         arena_init(&snapshot->open[i].arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    buf_init(&snapshot->part, &snapshot->arena, SIZE_MAX);
     TRY(ALLOCATE(&snapshot->arena, snapshot->files, FOREIGN_BATCH, draft->diag));
     for (size_t i = 0; i < FOREIGN_BATCH; i++)
         arena_init(&snapshot->files[i].arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
@@ -30,6 +33,8 @@ status foreign_snapshot_init(struct foreign_snapshot *snapshot, struct foreign_d
 
 void foreign_snapshot_deinit(struct foreign_snapshot *snapshot)
 {
+    if (snapshot->definition.size > 0)
+        snapshot->draft->store->helpers->withdraw(snapshot->draft->store);
     for (size_t i = 0; snapshot->files != NULL && i < FOREIGN_BATCH; i++)
         arena_deinit(&snapshot->files[i].arena);
     for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
@@ -46,6 +51,16 @@ struct str foreign_snapshot_file(struct foreign_snapshot *snapshot, const char *
                         uuid, ending);
 }
 
+status foreign__list_manifest(struct foreign_snapshot *snapshot, struct manifest_file line)
+{
+    struct diag *diag = snapshot->draft->diag;
+    /* The line's own type ends with its arena. */
+    if (snapshot->summaries.type == NULL)
+        TRY(manifest_summaries_make(&snapshot->arena, NULL, 0, diag, &snapshot->summaries));
+    line.partitions.type = snapshot->summaries.type;
+    return snapshot_writer_stored(&snapshot->writer, &line, diag);
+}
+
 static status close_manifest(struct foreign_snapshot *snapshot, struct open_manifest *open)
 {
     struct diag *diag = snapshot->draft->diag;
@@ -56,13 +71,16 @@ static status close_manifest(struct foreign_snapshot *snapshot, struct open_mani
     TRY(manifest_writer_finish(open->writer, diag, &bytes, &line));
     line.path = foreign_snapshot_file(snapshot, "-m0.avro", &open->arena);
     TRY(foreign_put(snapshot->draft->store, line.path, bytes, diag));
-    /* The line's own type ends with its arena. */
-    if (snapshot->summaries.type == NULL)
-        TRY(manifest_summaries_make(&snapshot->arena, NULL, 0, diag, &snapshot->summaries));
-    line.partitions.type = snapshot->summaries.type;
-    TRY(snapshot_writer_stored(&snapshot->writer, &line, diag));
+    TRY(foreign__list_manifest(snapshot, line));
     open->writer = NULL;
     arena_reset(&open->arena);
+    return OK;
+}
+
+status foreign__close_manifests(struct foreign_snapshot *snapshot)
+{
+    for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
+        TRY(close_manifest(snapshot, &snapshot->open[i]));
     return OK;
 }
 
@@ -151,10 +169,9 @@ status foreign_snapshot_finish(struct foreign_snapshot *snapshot, const char *op
 {
     struct foreign_draft *draft = snapshot->draft;
     struct snapshot_made made;
-    ASSERT(snapshot->file_count == 0);
+    ASSERT(snapshot->file_count == 0 && snapshot->part.size == 0);
     ASSERT(draft->source.key.size > 0);
-    for (size_t i = 0; i < FOREIGN_OPEN_MANIFESTS; i++)
-        TRY(close_manifest(snapshot, &snapshot->open[i]));
+    TRY(foreign__close_manifests(snapshot));
     TRY(snapshot_writer_finish(&snapshot->writer, operation, &draft->source, 1, draft->diag,
                                &made));
     ASSERT(made.file_count == 1); /* the list */

@@ -10,6 +10,10 @@
 
 enum { FOREIGN_OPEN_MANIFESTS = 4 };
 
+/* Reads the rows that the descriptor of a deletion vector names. */
+typedef status foreign_read_vector(struct foreign_store *store, const struct json *vector,
+                                   struct diag *diag, struct positions *out);
+
 struct foreign_snapshot {
     struct foreign_draft *draft;
     struct arena arena;
@@ -31,10 +35,11 @@ struct foreign_snapshot {
         struct positions deleted;
     } *files;
     size_t file_count;
-    uint64_t files_done;
-    /* A format with deletion vectors sets it, to read the rows that a descriptor names. */
-    status (*read_vector)(struct foreign_store *store, const struct json *vector, struct diag *diag,
-                          struct positions *out);
+    foreign_read_vector *read_vector; /* A format with deletion vectors sets it. */
+    /* For parts.c. */
+    uint64_t files_added;
+    struct buf part;       /* the files of the next part */
+    struct str definition; /* of the table, once a part has needed it */
 };
 
 /* Deinit it also after a failure. */
@@ -50,7 +55,7 @@ void foreign_snapshot_remove_all(struct foreign_snapshot *snapshot);
 /* Stores the manifests and their list, and makes the snapshot the draft's current one. */
 status foreign_snapshot_finish(struct foreign_snapshot *snapshot, const char *operation);
 
-/* --- new_files.c --- */
+/* --- parts.c --- */
 
 struct foreign_file {
     struct str key;
@@ -64,3 +69,13 @@ struct foreign_file {
 status foreign_snapshot_add(struct foreign_snapshot *snapshot, const struct foreign_file *add);
 /* Call it after the last file. */
 status foreign_snapshot_flush(struct foreign_snapshot *snapshot);
+
+/* --- for this folder --- */
+
+/* new_files.c: as the two functions above, but this process reads the footers. */
+status foreign__add_here(struct foreign_snapshot *snapshot, const struct foreign_file *add);
+status foreign__flush_here(struct foreign_snapshot *snapshot);
+/* Stores the manifests that are open. */
+status foreign__close_manifests(struct foreign_snapshot *snapshot);
+/* Lists a manifest that is stored. */
+status foreign__list_manifest(struct foreign_snapshot *snapshot, struct manifest_file line);

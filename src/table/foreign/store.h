@@ -51,7 +51,7 @@ struct foreign_store {
     /* Calls `each` for all indexes, maybe side by side, until one fails. */
     status (*each)(struct foreign_store *self, size_t count, foreign_each *each, void *context,
                    struct diag *diag);
-    /* Hears how far long work has come, and may end it. May be NULL. */
+    /* Hears that so many more files are done, and may end the work. May be NULL. */
     status (*progress)(struct foreign_store *self, uint64_t files, struct diag *diag);
     /* A cache that outlives this work, and may forget anything. Both functions may be NULL.
      * `cache_test` returns whether the cache has the key, and only then stores the test's
@@ -59,6 +59,7 @@ struct foreign_store {
     void (*cache_put)(struct foreign_store *self, struct hash128 key, struct str bytes);
     bool (*cache_test)(struct foreign_store *self, struct hash128 key, foreign_test *test,
                        const void *context, bool *out_result);
+    struct foreign_helpers *helpers; /* for an import (parts.h); may be NULL */
     struct allocator *allocator;
     struct prng prng;
     int64_t now_ms;
@@ -74,6 +75,12 @@ static inline status foreign_put(struct foreign_store *store, struct str locatio
     return location.data == NULL
                ? NO_MEMORY(diag)
                : store->put_new(store, location, &(struct foreign_piece){.bytes = bytes}, 1, diag);
+}
+
+static inline status foreign_progress(struct foreign_store *store, uint64_t files,
+                                      struct diag *diag)
+{
+    return store->progress == NULL ? OK : store->progress(store, files, diag);
 }
 
 /* store.c */

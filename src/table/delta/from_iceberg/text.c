@@ -10,6 +10,7 @@ status delta__end_line(struct delta_job *job)
 {
     buf_byte(&job->text, '\n');
     TRY(buf_finish(&job->text, "a Delta commit", job->diag));
+    TRY(foreign_progress(job->store, 1, job->diag));
     if (job->text.size < PART_BYTES)
         return OK;
     struct str location =
