@@ -11,7 +11,7 @@
  *     or a user could read a file by creating a table at the file's path.
  * A3  The text is ASCII without control characters: all other characters are \u-escaped or refused.
  *     So STS accepts the text, and all parsers read it in the same way.
- * A4  Each Allow names its resources. There is no policy without a prefix.
+ * A4  Each Allow names its resources. Only a policy for listings may lack a prefix.
  * A5  In a boundary a name is a string literal of the Common Expression Language. Quotes and
  *     backslashes are escaped; no other character has a special meaning there.
  */
@@ -162,11 +162,12 @@ static void append_name(struct buf *buf, const struct access_scope *scope)
 
 static void append_bucket(struct buf *buf, const struct access_scope *scope)
 {
-    buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":\"s3:ListBucket\",\"Resource\":"));
+    buf_str(buf, STR("{\"Effect\":\"Allow\",\"Action\":\"s3:ListBucket\",\"Resource\":"));
     append_bucket_arn(buf, scope);
     buf_str(buf, STR("\",\"Condition\":{\"StringLike\":{\"s3:prefix\":\""));
     append_literal(buf, scope->prefix);
-    buf_str(buf, STR("/*\"}}},{\"Effect\":\"Allow\",\"Action\":\"s3:GetBucketLocation\","
+    buf_str(buf, scope->prefix.size > 0 ? STR("/") : STR(""));
+    buf_str(buf, STR("*\"}}},{\"Effect\":\"Allow\",\"Action\":\"s3:GetBucketLocation\","
                      "\"Resource\":"));
     append_bucket_arn(buf, scope);
     buf_str(buf, STR("\"}"));
@@ -182,16 +183,30 @@ static void append_key(struct buf *buf, const struct access_scope *scope)
     buf_printf(buf, "],\"Resource\":\"%.*s\"}", STR_ARG(scope->kms_key));
 }
 
+static void append_folder(struct buf *buf, const struct access_scope *scope, bool with_name)
+{
+    append_objects(buf, scope);
+    if (with_name)
+        append_name(buf, scope);
+    buf_byte(buf, ',');
+    append_bucket(buf, scope);
+    append_key(buf, scope);
+}
+
 static void write_statements(struct buf *buf, struct arena *arena, const struct access_scope *scope,
                              bool with_name)
 {
     buf_init(buf, arena, ACCESS_POLICY_MAX);
     buf_str(buf, STR("{\"Version\":\"2012-10-17\",\"Statement\":["));
-    append_objects(buf, scope);
-    if (with_name)
-        append_name(buf, scope);
-    append_bucket(buf, scope);
-    append_key(buf, scope);
+    if (scope->source.size > 0) {
+        append_folder(buf, &(struct access_scope){scope->partition, scope->bucket, scope->source},
+                      false);
+        buf_byte(buf, ',');
+    }
+    if (scope->privilege == ACCESS_LIST)
+        append_bucket(buf, scope);
+    else
+        append_folder(buf, scope, with_name);
     buf_str(buf, STR("]}"));
 }
 
@@ -199,7 +214,9 @@ status access_policy_write(const struct access_scope *scope, struct arena *arena
                            struct str *out)
 {
     struct buf buf;
-    if (!is_bucket(scope->bucket) || !is_prefix(scope->prefix))
+    bool lists_bucket = scope->privilege == ACCESS_LIST && scope->prefix.size == 0;
+    if (!is_bucket(scope->bucket) || (!is_prefix(scope->prefix) && !lists_bucket) ||
+        (scope->source.size > 0 && !is_prefix(scope->source)))
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
         return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");

@@ -11,8 +11,9 @@
 
 enum access_privilege {
     ACCESS_READ,
-    ACCESS_WRITE, /* and read */
-    ACCESS_APPEND /* as ACCESS_WRITE, but it deletes no file */
+    ACCESS_WRITE,  /* and read */
+    ACCESS_APPEND, /* as ACCESS_WRITE, but it deletes no file */
+    ACCESS_LIST    /* only on S3: names and sizes, but no content; the prefix may be empty */
 };
 
 struct access_scope {
@@ -21,6 +22,7 @@ struct access_scope {
     struct str prefix;  /* "lake/db/table", without slashes at its ends; never empty */
     struct str kms_key; /* S3: the ARN of a key, or empty */
     enum access_privilege privilege;
+    struct str source; /* S3: a second prefix that may be read, or empty */
 };
 
 enum { ACCESS_POLICY_MAX = 2048 /* STS's limit, in characters */ };

@@ -61,9 +61,11 @@ void vend_close(struct vend *vend)
 
 static struct str key_of(const struct vend_wanted *wanted, struct arena *arena)
 {
-    return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%d/%.*s/%.*s", wanted->warehouse_id,
-                        wanted->storage_version, (int)wanted->privilege, (int)wanted->is_brief,
-                        STR_ARG(wanted->warehouse), STR_ARG(wanted->location));
+    return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%d/%.*s/%.*s\n%.*s",
+                        wanted->warehouse_id, wanted->storage_version, (int)wanted->privilege,
+                        (int)wanted->is_brief, STR_ARG(wanted->warehouse),
+                        STR_ARG(wanted->location),
+                        STR_ARG(wanted->source.size > 0 ? wanted->source : STR("")));
 }
 
 static struct slot *slot_of(struct vend *vend, struct str key)
@@ -186,7 +188,11 @@ static status assume(const struct vend_wanted *wanted, struct arena *arena, stru
                                : amazon_partition(profile->region);
     struct str key = {"", 0};
     TRY(key_arn(profile, partition, arena, diag, &key));
+    struct uri_root source = {.bucket = {"", 0}};
+    if (wanted->source.size > 0)
+        TRY(uri_root_parse(wanted->source, diag, &source));
     const struct access_scope scope = {.partition = partition,
+                                       .source = source.prefix,
                                        .bucket = root.bucket,
                                        .prefix = root.prefix,
                                        .kms_key = key,
@@ -226,6 +232,8 @@ static status make(const struct vend_wanted *wanted, struct arena *arena, struct
 {
     uint64_t end_s = wanted->now_ms / 1000 + valid_s_of(wanted);
     *out = (struct vend_credentials){{"", 0}, {"", 0}, {"", 0}, end_s * 1000};
+    ASSERT(wanted->profile->kind == STORAGE_S3 ||
+           (wanted->privilege != ACCESS_LIST && wanted->source.size == 0));
     switch (wanted->profile->credentials) {
     case STORAGE_CREDENTIALS_STS: return assume(wanted, arena, diag, out);
     case STORAGE_CREDENTIALS_DOWNSCOPE: return downscope(wanted, arena, diag, out);

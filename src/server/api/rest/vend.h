@@ -23,6 +23,7 @@ struct vend_wanted {
     enum access_privilege privilege;
     bool is_brief; /* they follow a grant, and must end soon after it */
     uint64_t now_ms;
+    struct str source; /* a second location that may be read, or empty; only on S3 */
 };
 
 struct vend;
