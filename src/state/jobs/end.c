@@ -252,6 +252,20 @@ status jobs_cancel_named(struct jobs_context *context, struct str unique)
     return id == 0 ? OK : jobs_cancel(context, id);
 }
 
+status jobs_is_running(struct jobs_context *context, struct str unique, bool *out)
+{
+    struct jobs_task task = {.state = JOBS_NO_STATE};
+    uint64_t id = 0;
+    TRY(rows__unique(context, unique, &id));
+    if (id != 0)
+        TRY(rows__task(context, id, &task));
+    struct jobs_worker worker = {.lease_until_ms = 0};
+    if (task.state == JOBS_RUNNING)
+        TRY(rows__worker(context, task.worker, &worker));
+    *out = worker.lease_until_ms > jobs__now(context);
+    return OK;
+}
+
 status jobs_retry(struct jobs_context *context, uint64_t id)
 {
     struct jobs_task task;

@@ -116,6 +116,12 @@ struct input_field {
 };
 #define OF(id) (UINT32_C(1) << JOBS_KIND_##id)
 #define OF_ALL UINT32_MAX
+_Static_assert(JOBS_KINDS < 32, "each kind needs a bit");
+enum {
+    OF_OFFLOADED = 0
+#define OFFLOAD_KIND(id, ...) | OF(id)
+#include "state/jobs/kinds.def"
+};
 #define ENGINE_OF_AN_EXPIRY                                                                        \
     "The files of an expiry are found after its task has ended. Name their queue in a policy of "  \
     "the type snapshot-expiry"

@@ -9,6 +9,8 @@ static const struct jobs_kind kinds[JOBS_KINDS] = {
     {JOBS_KIND_##id, name, "tables", JOBS_RIGHT_##right, effect, maintains},
 #define LEADER_KIND(id, name, function, right, effect, maintains)                                  \
     {JOBS_KIND_##id, name, "catalog", JOBS_RIGHT_##right, effect, maintains},
+#define OFFLOAD_KIND(id, name, ...)                                                                \
+    {JOBS_KIND_##id, name, "tables", JOBS_RIGHT_MAINTAIN, "", .is_offloaded = true},
 #include "state/jobs/kinds.def"
 };
 

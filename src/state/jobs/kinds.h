@@ -28,6 +28,7 @@ struct jobs_kind {
     enum jobs_right right;
     const char *effect; /* for the audit record; may be empty */
     bool maintains;     /* The task is refused while the cluster does not own the warehouse. */
+    bool is_offloaded;  /* Only tarn makes such a task, and the leader waits for it. */
 };
 
 /* NULL: the kind is not one of tarn's own. */

@@ -40,6 +40,8 @@ static struct usage_resource resource_of(struct catalog_context *context,
     if (!is_ok(catalog_warehouse_get(context->view, context->arena, name, context->options, NULL,
                                      &warehouse)))
         return (struct usage_resource){0, USAGE_OTHER_WORK};
+    if (json_get(input, "for") != NULL && json_get(input, "namespace") == NULL)
+        input = json_get(input, "for");
     bool is_table =
         is_ok(catalog_ident_read(input, "table", "a task", context->arena, NULL, &ident)) &&
         is_ok(catalog_lookup(context, warehouse.id, CATALOG_OBJECT_TABLE, &ident, ids, &count)) &&
