@@ -55,14 +55,27 @@ static status note(struct foreign_files *files, struct str location, struct diag
 
 /* --- reading --- */
 
+static status before_read(struct foreign_files *files, struct diag *diag)
+{
+    return files->before_read == NULL ? OK : files->before_read(files, diag);
+}
+
+static status find_to_read(struct names *names, struct str location, struct diag *diag,
+                           struct str *out)
+{
+    TRY(before_read(names->files, diag));
+    return find(names, location, diag, out);
+}
+
 static status read_whole(struct lake_reader *reader, struct str location, size_t size_max,
                          struct arena *arena, struct diag *diag, struct str *out)
 {
     struct names names = names_of(CONTAINER_OF(reader, struct foreign_store, reader));
-    status result = find(&names, location, diag, &location);
+    status result = find_to_read(&names, location, diag, &location);
 
     if (is_ok(result))
         result = names.store->ops->read(names.store, location, size_max, arena, diag, out);
+    names.files->bytes_read += is_ok(result) ? out->size : 0;
     return done(&names, result);
 }
 
@@ -70,7 +83,7 @@ static status read_range(struct foreign_store *self, struct str location, uint64
                          size_t size, struct arena *arena, struct diag *diag, struct str *out)
 {
     struct names names = names_of(self);
-    status result = find(&names, location, diag, &location);
+    status result = find_to_read(&names, location, diag, &location);
 
     if (is_ok(result))
         result =
@@ -79,6 +92,7 @@ static status read_range(struct foreign_store *self, struct str location, uint64
         diag_reset(diag);
         result = FAIL(diag, INVALID, "it is shorter than the table says");
     }
+    names.files->bytes_read += is_ok(result) ? out->size : 0;
     return done(&names, result);
 }
 
@@ -86,7 +100,7 @@ static status size_of(struct foreign_store *self, struct str location, struct di
                       uint64_t *out)
 {
     struct names names = names_of(self);
-    status result = find(&names, location, diag, &location);
+    status result = find_to_read(&names, location, diag, &location);
 
     if (is_ok(result))
         result = names.store->ops->size(names.store, location, diag, out);
@@ -110,7 +124,10 @@ static status list_after(struct foreign_store *self, struct str folder, struct s
     arena_init(&pages[1], allocator_heap(), PAGE_BYTES);
     for (size_t n = 0; is_ok(result) && (n == 0 || page.next.size > 0); n++) {
         arena_reset(&pages[n % 2]);
-        result = names.store->ops->list(names.store, folder, page.next, &pages[n % 2], diag, &page);
+        result = before_read(names.files, diag);
+        if (is_ok(result))
+            result =
+                names.store->ops->list(names.store, folder, page.next, &pages[n % 2], diag, &page);
         for (size_t i = 0; is_ok(result) && i < page.count; i++) {
             const struct object_entry *one = &page.entries[i];
             const struct foreign_entry entry = {str_from_pos(one->location, folder.size + 1),
@@ -243,16 +260,20 @@ void foreign_files_open(struct foreign_files *self, struct env *env, struct str 
     arena_init(&self->arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
 }
 
-status foreign_files_rely_on(struct foreign_files *self, struct str location, struct diag *diag)
+status foreign_files_take(struct foreign_files *self, struct str location, struct diag *diag)
 {
     struct names names = names_of(&self->base);
     status result = find(&names, location, diag, &location);
 
+    return done(&names, is_ok(result) ? note(self, location, diag) : result);
+}
+
+status foreign_files_rely_on(struct foreign_files *self, struct str location, struct diag *diag)
+{
     ASSERT(self->count == self->borrowed);
-    if (is_ok(result))
-        result = note(self, location, diag);
+    status result = foreign_files_take(self, location, diag);
     self->borrowed = self->count;
-    return done(&names, result);
+    return result;
 }
 
 status foreign_files_close(struct foreign_files *self, status result, struct diag *diag)

@@ -8,6 +8,7 @@
 #include "table/foreign/store.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 struct foreign_files {
     struct foreign_store base;
@@ -15,6 +16,9 @@ struct foreign_files {
     /* The store's name for a location, or why the file must not be used. Any thread. */
     status (*find)(struct foreign_files *self, struct str location, struct arena *arena,
                    struct diag *diag, struct str *out);
+    /* Hears of each request that reads, and may end the work. Any thread; may be NULL. */
+    status (*before_read)(struct foreign_files *self, struct diag *diag);
+    atomic_uint_least64_t bytes_read;
 
     pthread_mutex_t lock; /* of what follows */
     struct arena arena;
@@ -26,5 +30,7 @@ struct foreign_files {
 void foreign_files_open(struct foreign_files *self, struct env *env, struct str location);
 /* A client's file that must be durable with the new ones. Call it before any is written. */
 status foreign_files_rely_on(struct foreign_files *self, struct str location, struct diag *diag);
+/* A file that a helper has written for this work, and that shares the fate of the new ones. */
+status foreign_files_take(struct foreign_files *self, struct str location, struct diag *diag);
 /* Makes the new files durable if `result` is a success, and else removes them. */
 status foreign_files_close(struct foreign_files *self, status result, struct diag *diag);

@@ -86,7 +86,7 @@ static bool gcs_keys(const struct json *config, struct storage_profile *profile,
     return profile->access_token.size > 0;
 }
 
-static status keys_of_environment(enum storage_kind kind, const struct remote_endpoint *endpoint,
+status remote_keys_of_environment(enum storage_kind kind, const struct remote_endpoint *endpoint,
                                   struct arena *arena, struct diag *diag,
                                   struct storage_profile *out)
 {
@@ -121,7 +121,7 @@ static status find_keys(const struct json *answer, struct str location,
     if (kind == STORAGE_GCS)
         found = gcs_keys(config, &profile, out_until_ms);
     if (!found && kind != STORAGE_FILE)
-        return keys_of_environment(kind, endpoint, arena, diag, out);
+        return remote_keys_of_environment(kind, endpoint, arena, diag, out);
     /* The catalog is trusted to tell where its files are. */
     profile.allow_private_endpoint = true;
     *out = profile;

@@ -45,6 +45,10 @@ status remote_table_find_root(struct remote *remote, struct arena *arena, struct
  * empty. */
 status remote_table_of_dropped(struct remote *remote, struct str root, struct str endpoint,
                                struct arena *arena, struct diag *diag, struct remote_table *table);
+/* The keys of this process. On S3 they get `endpoint` unless the environment names one. */
+status remote_keys_of_environment(enum storage_kind kind, const struct remote_endpoint *endpoint,
+                                  struct arena *arena, struct diag *diag,
+                                  struct storage_profile *out);
 /* Closes the store, which must not be used afterwards. May be called more than once. */
 void remote_table_close(struct remote_table *table);
 /* The store's path of a table's file, whatever alias of the location its writer used. Lives in the

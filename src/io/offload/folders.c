@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * folders.c - walks a folder for the leader, and copies its files for a rename.
+ */
+#include "io/offload/folders.h"
+
+#include "io/net/parallel.h"
+#include "io/offload/message.h"
+
+struct walk {
+    struct offload_work *work;
+    bool sends_pages;
+    struct folder_summary summary;
+    const struct object_entry *originals; /* of the batch that is being copied */
+    const struct str *copies;
+};
+
+static bool is_marker(const struct object_entry *file)
+{
+    return str_ends(file->location, STR("/"));
+}
+
+/* Takes the markers out of the page. */
+static void sum_up(struct folder_summary *summary, struct object_page *page)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < page->count; i++) {
+        const struct object_entry file = page->entries[i];
+        summary->newest_ms = u64_max(summary->newest_ms, file.modified_ms);
+        if (is_marker(&file))
+            continue;
+        summary->oldest_ms = u64_min(summary->oldest_ms, file.modified_ms);
+        summary->fingerprint += hash128(file.location, file.bytes * 31 + file.modified_ms).low;
+        page->entries[count++] = file;
+    }
+    page->count = count;
+    summary->file_count += count;
+}
+
+/* --- listing --- */
+
+status folder_page_read(struct codec *question, struct str folder, struct diag *diag,
+                        struct object_page *out)
+{
+    struct buf files = {.size = 0};
+    CODEC_EACH (question, files, struct object_entry, file) {
+        offload_code_entry(question, file);
+        question->in.failed |= !catalog_location_within(file->location, folder);
+    }
+    *out = (struct object_page){BUF_ITEMS(files, struct object_entry),
+                                BUF_COUNT(files, struct object_entry)};
+    return codec_finish(question, diag);
+}
+
+static status send_page(struct walk *walk, struct object_page *page, struct arena *arena)
+{
+    struct buf bytes;
+    buf_init(&bytes, arena, SIZE_MAX);
+    struct codec question = codec_writer(&bytes), answer;
+    (void)codec_number(&question, page->count);
+    for (size_t i = 0; i < page->count; i++)
+        offload_code_entry(&question, &page->entries[i]);
+    TRY(offload_ask(walk->work, &question, &answer));
+    if (codec_number(&answer, 0) != 0)
+        page->next = STR("");
+    return codec_finish(&answer, walk->work->diag);
+}
+
+static status list_page(void *user, struct object_page *page, struct arena *arena)
+{
+    struct walk *walk = user;
+    if (walk->sends_pages)
+        TRY(send_page(walk, page, arena));
+    sum_up(&walk->summary, page);
+    walk->work->files_done += page->count;
+    return OK;
+}
+
+status offload_list_folder(struct offload_work *work)
+{
+    struct walk walk = {work, codec_number(&work->plan, 0) != 0, {.oldest_ms = UINT64_MAX}};
+    TRY(codec_finish(&work->plan, work->diag));
+    TRY(offload_each_page(work, work->folder, list_page, &walk));
+    codec_numbers(&work->result, &walk.summary, sizeof(walk.summary));
+    return OK;
+}
+
+status offload_empty_folder(struct offload_work *work)
+{
+    return offload_list_folder(work);
+}
+
+/* --- copying --- */
+
+static status copy_file(void *user, size_t index, struct diag *diag)
+{
+    const struct walk *walk = user;
+    struct object_store *store = walk->work->store;
+    const struct object_part whole = {walk->originals[index].location, 0,
+                                      walk->originals[index].bytes};
+    struct object_text nothing = object_text(STR(""));
+    return whole.size == 0 ? store->ops->put_new(store, walk->copies[index], &nothing.base, diag)
+                           : store->ops->compose(store, walk->copies[index], &whole, 1, diag);
+}
+
+static status copy_page(void *user, struct object_page *page, struct arena *arena)
+{
+    struct walk *walk = user;
+    struct offload_work *work = walk->work;
+    struct str *copies = NULL;
+    sum_up(&walk->summary, page);
+    if (page->count == 0)
+        return OK;
+    TRY(ALLOCATE(arena, copies, page->count, work->diag));
+    for (size_t i = 0; i < page->count; i++)
+        TRY(TEXT_PRINTF(arena, copies[i], work->diag, "%.*s%.*s", STR_ARG(work->folder),
+                        STR_ARG(str_from_pos(page->entries[i].location, work->source.size))));
+    for (size_t at = 0; at < page->count; at += work->threads) {
+        size_t count = u64_min(work->threads, page->count - at);
+        /* The copies of a failed rename get deleted, and none may arrive after that. */
+        TRY(work->host->confirm(work, work->diag));
+        walk->originals = page->entries + at;
+        walk->copies = copies + at;
+        TRY(parallel_run(work->threads, count, copy_file, walk, work->diag));
+        work->files_done += count;
+    }
+    if (work->written.size == 0)
+        TRY(TEXT_COPY(work->arena, work->written, copies[0], work->diag));
+    return work->store->ops->sync(work->store, copies, page->count, work->diag);
+}
+
+static status count_copies(void *user, struct object_page *page, struct arena *arena)
+{
+    struct walk *walk = user;
+    (void)arena;
+    for (size_t i = 0; i < page->count; i++)
+        walk->summary.copies += !is_marker(&page->entries[i]);
+    return OK;
+}
+
+status offload_copy_folder(struct offload_work *work)
+{
+    struct walk walk = {work, .summary.oldest_ms = UINT64_MAX};
+    ASSERT(work->threads > 0);
+    TRY(offload_each_page(work, work->source, copy_page, &walk));
+    /* An earlier attempt may have copied a file that a writer has deleted since. */
+    TRY(offload_each_page(work, work->folder, count_copies, &walk));
+    codec_numbers(&work->result, &walk.summary, sizeof(walk.summary));
+    return OK;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * folders.h - listing, emptying and copying the folder of a Hive table.
+ *
+ * The plan of a listing is one number: whether the leader wants each page. It answers a page with
+ * one number: whether that was enough. A folder is emptied in the same way, because only the
+ * leader's gate deletes files. A copy has no plan.
+ */
+#include "io/offload/work.h"
+
+/* The result. After a copy it describes the files that were copied. */
+struct folder_summary {
+    uint64_t file_count, fingerprint, oldest_ms;
+    uint64_t newest_ms; /* also of Hadoop's markers of folders */
+    uint64_t copies;    /* the files that the new folder has after a copy */
+};
+
+static inline struct str folder_plan(bool sends_pages)
+{
+    return (struct str){sends_pages ? "\1" : "\0", 1};
+}
+
+/* For the leader. CORRUPT: a file is not below the folder. */
+status folder_page_read(struct codec *question, struct str folder, struct diag *diag,
+                        struct object_page *out);
