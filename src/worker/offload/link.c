@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * link.c - sends messages to the leader, and opens the storage with the keys that it gives.
+ */
+#include "worker/offload/link.h"
+
+#include "base/base64.h"
+#include "io/catalog/renewing_store.h"
+
+#include <inttypes.h>
+
+enum { ARENA_BYTES = 256 << 20 };
+
+status leader_link_send(struct leader_link *link, struct offload_message message,
+                        struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct worker_task *task = link->task;
+    struct remote_reply reply;
+    struct str path, body;
+    struct buf bytes;
+    buf_init(&bytes, arena, SIZE_MAX);
+    struct codec codec = codec_writer(&bytes);
+    (void)offload_code_message(&codec, &message);
+    TRY(codec_finish(&codec, diag));
+    struct str text = base64_encode(arena, bytes.data, bytes.size);
+    if (text.data == NULL)
+        return NO_MEMORY(diag);
+    TRY(TEXT_PRINTF(arena, path, diag, "/tasks/%" PRIu64 "/leader", task->fence.task));
+    TRY(TEXT_PRINTF(arena, body, diag, "{\"fence\":%" PRIu64 ",\"message\":\"%.*s\"}",
+                    task->fence.fence, STR_ARG(text)));
+    pthread_mutex_lock(&link->lock);
+    status sent = remote_manage(task->remote, "POST", path, body, arena, diag, &reply);
+    pthread_mutex_unlock(&link->lock);
+    TRY(sent);
+    return base64_decode(arena, json_text(reply.json, "message"), diag, out);
+}
+
+status leader_link_tell(struct leader_link *link, struct offload_message message, struct diag *diag)
+{
+    struct arena arena;
+    struct str answer;
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    status result = leader_link_send(link, message, &arena, diag, &answer);
+    arena_deinit(&arena);
+    return result;
+}
+
+/* --- the storage --- */
+
+struct key_source {
+    struct renewing_store_source base;
+    struct leader_link *link;
+};
+
+/* The files must still be encrypted and classed as those that the leader writes. */
+static status use_own_keys(struct storage_profile *profile, struct arena *arena, struct diag *diag)
+{
+    const struct storage_profile given = *profile;
+    const struct remote_endpoint endpoint = {given.endpoint, given.region, given.path_style};
+    TRY(remote_keys_of_environment(given.kind, &endpoint, arena, diag, profile));
+    /* Else requests would go to the cloud, where a stranger may have a bucket of that name. */
+    if (given.endpoint.size > 0 && profile->endpoint.size == 0)
+        return FAIL(diag, DENIED, "the worker has no credentials for %.*s",
+                    STR_ARG(given.endpoint));
+    profile->sse = given.sse;
+    profile->kms_key_id = given.kms_key_id;
+    profile->storage_class = given.storage_class;
+    return OK;
+}
+
+static status fetch_keys(struct leader_link *link, struct arena *arena, struct diag *diag,
+                         struct offload_keys *out)
+{
+    struct str bytes;
+    TRY(leader_link_send(link, (struct offload_message){OFFLOAD_KEYS}, arena, diag, &bytes));
+    struct codec codec = codec_reader(bytes, arena);
+    offload_code_keys(&codec, out);
+    TRY(codec_finish(&codec, diag));
+    if (out->profile.kind == STORAGE_FILE)
+        return OK;
+    out->profile.allow_private_endpoint = true; /* The leader knows where its files are. */
+    return out->until_ms > 0 ? OK : use_own_keys(&out->profile, arena, diag);
+}
+
+static status open_store(struct renewing_store_source *self, struct diag *diag,
+                         struct object_store **out, uint64_t *out_until_ms)
+{
+    struct leader_link *link = CONTAINER_OF(self, struct key_source, base)->link;
+    struct offload_keys keys = {storage_profile_empty(STORAGE_FILE)};
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    status result = fetch_keys(link, &arena, diag, &keys);
+    if (is_ok(result))
+        result = object_store_open(link->brief.warehouse.location, &keys.profile, diag, out);
+    if (is_ok(result))
+        object_store_measure(out, &link->task->remote->measures);
+    *out_until_ms = keys.until_ms > 0 ? keys.until_ms : UINT64_MAX;
+    arena_deinit(&arena);
+    return result;
+}
+
+static void close_source(struct renewing_store_source *self)
+{
+    (void)self; /* It lies in the task's arena. */
+}
+
+status leader_link_open(struct leader_link *link, struct diag *diag, struct object_store **out)
+{
+    struct worker_task *task = link->task;
+    struct object_store *first = NULL;
+    struct key_source *source = NULL;
+    uint64_t until_ms = 0;
+    struct str bytes;
+    TRY(leader_link_send(link, (struct offload_message){OFFLOAD_OPEN}, task->arena, diag, &bytes));
+    struct codec codec = codec_reader(bytes, task->arena);
+    offload_code_brief(&codec, &link->brief);
+    TRY(codec_finish(&codec, diag));
+    TRY(ALLOCATE(task->arena, source, 1, diag));
+    *source = (struct key_source){{open_store, close_source}, link};
+    TRY(open_store(&source->base, diag, &first, &until_ms));
+    if (until_ms != UINT64_MAX)
+        return renewing_store_open(task->env, first, until_ms, &source->base, diag, out);
+    *out = first;
+    return OK;
+}
+
+static status check_witness(const struct offload_brief *brief, struct object_store *store,
+                            struct arena *arena, struct diag *diag)
+{
+    struct object_page page;
+    TRY(store->ops->list(store, brief->source.size > 0 ? brief->source : brief->folder, STR(""),
+                         arena, diag, &page));
+    for (size_t i = 0; i < page.count; i++)
+        if (str_eq(page.entries[i].location, brief->witness.location) &&
+            page.entries[i].bytes == brief->witness.bytes &&
+            page.entries[i].modified_ms == brief->witness.modified_ms)
+            return OK;
+    return FAIL(diag, DENIED,
+                "the worker does not see %.*s as the leader does. Do both use the same storage?",
+                STR_ARG(str_cut(brief->witness.location, 300)));
+}
+
+status leader_link_fetch_plan(struct leader_link *link, struct object_store *store,
+                              struct diag *diag, struct buf *out)
+{
+    struct arena arena;
+    struct str piece = STR("");
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    status result = check_witness(&link->brief, store, &arena, diag);
+    while (is_ok(result) && out->size < link->brief.plan_bytes) {
+        arena_reset(&arena);
+        TRY_OUT(result, leader_link_send(link, (struct offload_message){OFFLOAD_PLAN, out->size},
+                                         &arena, diag, &piece));
+        buf_str(out, piece);
+        result = piece.size > 0 ? buf_finish(out, "the plan of a task", diag)
+                                : FAIL(diag, CORRUPT, "the leader's plan is cut off");
+    }
+out:
+    arena_deinit(&arena);
+    return result;
+}
