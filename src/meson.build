@@ -7,7 +7,7 @@ foreach folder : [
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
   'state/usage', 'state/command',
   'io/env', 'io/net', 'io/object_store', 'io/kafka', 'io/pulsar', 'io/removal', 'io/gpu',
-  'io/catalog',
+  'io/catalog', 'io/offload',
   'replica/raft', 'replica/storage', 'replica/node',
   'worker/decode', 'worker/duckdb', 'worker',
   'server/bolt', 'server/plan', 'server/background', 'server/auth', 'server/conditions',

@@ -27,6 +27,7 @@ worker_lib = static_library('worker',
   'kinds/manifest_walk.c', 'kinds/move_storage_class.c', 'kinds/repair_report.c',
   'kinds/repair_table.c', 'kinds/rewrite_manifests.c', 'kinds/tiers.c', 'kinds/verify_delta.c',
   'kinds/verify_table.c',
+  'offload/import_parts.c', 'offload/link.c', 'offload/offloaded.c',
   'run/kinds.c', 'run/log_buffer.c', 'run/program.c', 'run/scratch.c', 'run/task_commit.c',
   'run/task_per_table.c', 'run/task_span.c', 'run/worker.c', 'run/worker_task.c',
   'statistics/statistics.c', 'statistics/statistics_columns.c', 'statistics/statistics_earlier.c',
@@ -36,10 +37,10 @@ worker_lib = static_library('worker',
                  iceberg_dep,
                  parquet_dep, duckdb_dep, scan_dep, threads_dep,
                  decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep, usage_dep,
-                 gpu_dep, remote_dep])
+                 gpu_dep, offload_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
                  scan_dep, decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep,
   usage_dep,
-                 gpu_dep, remote_dep])
+                 gpu_dep, offload_dep])

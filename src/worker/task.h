@@ -111,5 +111,7 @@ typedef status worker_function(struct worker_task *task, struct diag *diag);
 #include "state/jobs/kinds.def"
 /* NULL: workers have no kind of that name. */
 worker_function *worker_function_of(struct str kind);
+/* offload/offloaded.c: for each OFFLOAD_KIND. */
+worker_function worker_run_offloaded;
 /* ingest/ingest.c: a part of a pipeline; it ends only when it is taken away. */
 status worker_ingest(struct worker_task *task, struct diag *diag);

@@ -273,6 +273,7 @@ GET /management/v1/tasks/{}, GET /management/v1/tasks/{}/logs, POST /management/
 POST /management/v1/tasks/{}/cancel, POST /management/v1/tasks/{}/retry,
 POST /management/v1/tasks/{}/checkpoint, POST /management/v1/tasks/{}/complete,
 POST /management/v1/tasks/{}/sources, POST /management/v1/tasks/{}/unneeded,
+POST /management/v1/tasks/{}/leader, GET /management/v1/file-work,
 POST /management/v1/tasks/{}/fail, GET /management/v1/workers, POST /management/v1/workers,
 POST /management/v1/workers/{}/heartbeat, POST /management/v1/workers/{}/claim,
 POST /management/v1/pools/{}, POST /management/v1/tenants/{},

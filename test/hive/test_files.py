@@ -45,7 +45,7 @@ def rename(hive, old, new):
 
 
 def at_the_leader(lake):
-    """A follower waits 15 s for the leader's answer. On a busy machine many files take longer."""
+    """A client whose connection ends when the leader is killed."""
     return door.client(lake.world.door(lake.world.leader())[1])
 
 

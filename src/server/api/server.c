@@ -369,8 +369,8 @@ static status open_scheduler(struct server *server, struct diag *diag)
     const struct scheduler_folders *shared = NULL;
     if (server_peer_listen(config) != NULL)
         TRY(server__shared_folders(server, diag, &shared));
-    return scheduler_open(server->env, server->node, server->stores, server->bodies, server->gate,
-                          &server->inboxes, server->loads, &server->catalog,
+    return scheduler_open(server->env, server->node, server->stores, server->api.offload,
+                          server->gate, &server->inboxes, server->loads, &server->catalog,
                           &server->api.checking.audit, shared, server->log, server->metrics, diag,
                           &server->scheduler);
 }
@@ -418,6 +418,11 @@ static status find_warehouse_root(struct server *server, struct diag *diag)
 
 static status open_background(struct server *server, struct diag *diag)
 {
+    TRY(offload_open(&(struct offload_config){server->env, server->node, server->stores,
+                                              server->bodies, &server->catalog, server->log,
+                                              server->inboxes.leader_files_max,
+                                              server->inboxes.starts_worker},
+                     diag, &server->api.offload));
     TRY(gate_open(&(struct ownership_config){server->env, server->node, server->stores,
                                              &server->catalog, server->log,
                                              server->config->data_dir},
@@ -429,13 +434,14 @@ static status open_background(struct server *server, struct diag *diag)
                         &server->catalog, server->log, diag, &server->drop_queue));
     drop_queue_limit(server->drop_queue, server->config->purge_rate);
     TRY(hive_leftovers_open(server->env, server->node, server->stores, server->gate,
-                            &server->catalog, server->log, diag, &server->api.hive_leftovers));
+                            server->api.offload, &server->catalog, server->log, diag,
+                            &server->api.hive_leftovers));
     TRY(webhook_sender_open(server->env, server->node, &server->catalog, &server->keys, server->log,
                             server->metrics, diag, &server->webhook_sender));
     TRY(foreign_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
                            &server->foreign_watch));
-    TRY(meter_open(&(struct meter_config){server->env, server->node, server->stores, server->loads,
-                                          &server->catalog, server->log,
+    TRY(meter_open(&(struct meter_config){server->env, server->node, server->api.offload,
+                                          server->loads, &server->catalog, server->log,
                                           server->config->meter_every_ms},
                    diag, &server->meter));
     if (!server->config->maintenance_off)
@@ -707,6 +713,7 @@ void server_close(struct server *server)
         LOG(server->log, WARN, "drain.cut", "connections were cut at the end of the drain time",
             CSTR("why", diag_message(&diag, STATUS_CANCELLED)));
     gate_stop(server->gate);
+    offload_stop(server->api.offload);
     /* Cuts connections and waits for answers, so the parts that make them must still be open. */
     http_server_close(server->http);
     http_server_close(server->admin_http);
@@ -728,6 +735,7 @@ void server_close(struct server *server)
     pool_close(server->pool);
     stagings_close(server->api.stagings);
     gate_close(server->gate);
+    offload_close(server->api.offload);
     body_cache_destroy(server->bodies);
     vend_close(server->api.vend);
     oidc_close(server->api.checking.oidc);

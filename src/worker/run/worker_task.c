@@ -8,6 +8,7 @@
 #include "io/net/http/http_client.h"
 #include "state/jobs/input.h"
 #include "state/jobs/jobs.h"
+#include "state/jobs/kinds.h"
 #include "worker/run/worker_internal.h"
 #include "worker/suspicion.h"
 
@@ -166,6 +167,9 @@ static status work(struct worker_task *task, struct diag *diag)
                          program != NULL ? JOBS_READ_BY_PROGRAM : JOBS_READ_BY_TARN, diag));
     if (str_is(task->kind, "ingest") && program == NULL)
         return worker_ingest(task, diag);
+    const struct jobs_kind *kind = jobs_kind_find(task->kind);
+    if (kind != NULL && kind->is_offloaded)
+        return worker_run_offloaded(task, diag);
     bool is_for_dropped = str_is(task->kind, JOBS_FIND_UNNEEDED); /* such a table has no name */
     if (run != NULL && json_get(task->input, "table") == NULL && !is_for_dropped)
         return worker_make_task_per_table(task, diag);

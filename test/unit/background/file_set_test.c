@@ -5,7 +5,7 @@
  * The table has three snapshots, with the files {a, b}, {b, c} and {c, d}, which have the same
  * size.
  */
-#include "server/background/meter/file_set.h"
+#include "io/offload/meter/file_set.h"
 
 #include "memory_store.h"
 #include "table/delta/to_iceberg/follow.h"
@@ -78,20 +78,23 @@ static int tear_down(void **state)
     return 0;
 }
 
-static bool go_on(struct meter_host *host)
+static status go_on(struct offload_work *work, uint64_t weight, struct diag *diag)
 {
-    (void)host;
-    return true;
+    (void)work;
+    (void)weight;
+    (void)diag;
+    return OK;
 }
 
 /* The newest snapshot is live. The other two have this rank, and the owners 0 and 1. */
 static const struct tally *measure(struct lake *lake, uint8_t rank)
 {
     const struct catalog_warehouse warehouse = {.name = STR("w"), .location = STR("file:///lake")};
-    struct meter_host host = {.go_on = go_on};
+    static const struct offload_host host = {go_on};
     struct diag diag = {.count = 0};
+    struct offload_work work = {&host, .folder = lake->files.base.location, .diag = &diag};
     struct table_group group = {
-        &host, &warehouse, &lake->files.arena, &diag, .store = &lake->store, .is_alone = true};
+        &work, &warehouse, &lake->files.arena, &diag, .store = &lake->store, .is_alone = true};
     struct source sources[SNAPSHOTS];
     buf_init(&group.folders, group.arena, SIZE_MAX);
     buf_append(&group.folders, &lake->files.base.location, sizeof(struct str));

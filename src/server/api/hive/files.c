@@ -37,7 +37,7 @@ status hive__plan_drop(struct hive_call *self, struct str location, bool is_part
 
     TRY(describe(self, CATALOG_LEFTOVER_DROPPED, location, is_partition, out));
     TRY(hive__walk(self, out->folder, &walk));
-    out->newest_ms = walk.newest_ms;
+    out->newest_ms = walk.found.newest_ms;
     return OK;
 }
 
@@ -103,37 +103,17 @@ status hive__clear(struct hive_call *self, struct str location)
 
 /* --- moves --- */
 
-static status copy_page(struct hive_call *self, struct hive_walk *walk,
-                        const struct object_page *page)
-{
-    const struct catalog_leftover *copies = self->hive.copies;
-    struct object_store *store = walk->store;
-
-    for (size_t i = 0; i < page->count; i++) {
-        const struct object_part whole = {page->entries[i].location, 0, page->entries[i].bytes};
-        struct object_text nothing = object_text(STR(""));
-        struct str copy = arena_printf(&walk->arena, "%.*s%.*s", STR_ARG(copies->folder),
-                                       STR_ARG(str_from_pos(whole.source, copies->source.size)));
-        if (copy.data == NULL)
-            return NO_MEMORY(self->diag);
-        if (!node_is_leader(self->call.api->node)) /* the next one deletes the copies */
-            return FAIL(self->diag, NOT_LEADER, "the leader has changed while files were copied");
-        TRY(whole.size == 0 ? store->ops->put_new(store, copy, &nothing.base, self->diag)
-                            : store->ops->compose(store, copy, &whole, 1, self->diag));
-        walk->files[i] = copy;
-    }
-    return store->ops->sync(store, walk->files, page->count, self->diag);
-}
-
-/* Refuses the move if another table needs one of the files. */
+/* Refuses the move if another table needs one of the files. `seen` is what the last look has
+ * found, and then what this one finds. */
 static status look_at_source(struct hive_call *self, struct catalog_leftover *old,
-                             uint64_t *out_fingerprint)
+                             struct folder_summary *seen)
 {
-    struct hive_walk walk = {hive__find_holder, hive_leftovers_order(old)};
+    struct hive_walk walk = {hive__find_holder, hive_leftovers_order(old),
+                             .work.weight = seen->file_count};
 
     TRY(hive__walk(self, old->folder, &walk));
-    old->newest_ms = walk.newest_ms;
-    *out_fingerprint = walk.fingerprint;
+    old->newest_ms = walk.found.newest_ms;
+    *seen = walk.found;
     if (walk.holder.size == 0)
         return OK;
     if (self->access.is_enforced) /* the caller may have no right to see that table */
@@ -146,14 +126,15 @@ static status look_at_source(struct hive_call *self, struct catalog_leftover *ol
 }
 
 static status copy_and_submit(struct hive_call *self, const struct catalog_request *request,
-                              const struct catalog_request *change, struct catalog_leftover *old)
+                              const struct catalog_request *change, struct catalog_leftover *old,
+                              struct folder_summary seen)
 {
-    struct hive_walk copied = {copy_page};
-    uint64_t fingerprint = 0;
+    struct hive_walk copied = {
+        .work = {.source = old->folder, .weight = seen.file_count * OFFLOAD_REQUEST_WEIGHT}};
 
-    TRY(hive__walk(self, old->folder, &copied));
-    TRY(look_at_source(self, old, &fingerprint));
-    if (fingerprint != copied.fingerprint)
+    TRY(hive__walk(self, self->hive.copies->folder, &copied));
+    TRY(look_at_source(self, old, &seen));
+    if (seen.fingerprint != copied.found.fingerprint || seen.file_count != copied.found.copies)
         return THROW(self, 'O',
                      "The files in %.*s have changed while they were copied, so nothing was "
                      "renamed. Stop the table's writers, and try again",
@@ -165,20 +146,20 @@ static status copy_and_submit(struct hive_call *self, const struct catalog_reque
 
 static status move(struct hive_call *self, const struct catalog_request *request,
                    const struct catalog_request *change, struct catalog_leftover *old,
-                   struct catalog_leftover *copies)
+                   struct catalog_leftover *copies, struct folder_summary seen)
 {
     struct hive_leftovers *leftovers = self->call.api->hive_leftovers;
     struct hive_walk there = {NULL};
 
     TRY(hive__walk(self, copies->folder, &there));
-    if (there.file_count > 0)
+    if (there.found.file_count > 0)
         return THROW(self, 'O', "New location for this %s already exists, and has files: %.*s",
                      old->top.size > 0 ? "partition" : "table",
                      STR_ARG(str_cut(copies->folder, 300)));
     hive__pause(self);
     TRY(hive__resume(self,
                      hive_leftovers_reserve(leftovers, &self->warehouse, copies, self->diag)));
-    status result = copy_and_submit(self, request, change, old);
+    status result = copy_and_submit(self, request, change, old, seen);
     if (is_ok(result)) {
         hive__make_folder(self, copies->folder);
         return self->hive.shares_files ? OK : finish(self, old, 1);
@@ -196,7 +177,7 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
 {
     struct catalog_leftover *both = ARENA_ARRAY(self->arena, struct catalog_leftover, 2);
     bool is_partition = self->hive.change_count > 0;
-    uint64_t fingerprint = 0;
+    struct folder_summary seen = {.file_count = 0};
     struct hive_turn turn;
 
     if (both == NULL)
@@ -215,10 +196,10 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
     TRY(hive__check_gate(self, from));
     TRY(hive__clear(self, from));
     TRY(hive__clear(self, to));
-    TRY(look_at_source(self, old, &fingerprint));
+    TRY(look_at_source(self, old, &seen));
     status result = begin_turn(self, self->table.id, &turn);
     if (is_ok(result))
-        result = move(self, request, change, old, copies);
+        result = move(self, request, change, old, copies, seen);
     hive_leftovers_end_turn(self->call.api->hive_leftovers, &turn);
     return result;
 }

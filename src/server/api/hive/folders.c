@@ -5,7 +5,7 @@
  */
 #include "server/api/hive/hive_call.h"
 
-enum { PAGE_BYTES = 64 << 20, KEPT_BYTES = 64 << 10 };
+enum { RESULT_BYTES = 1 << 20 };
 
 status hive__spell(struct hive_call *self, struct str location, struct str *out)
 {
@@ -78,55 +78,59 @@ void hive__remove_folder(struct hive_call *self, struct str folder)
 
 /* --- listings --- */
 
-static status walk_pages(struct hive_call *self, struct str folder, struct hive_walk *walk)
+static status visit_page(struct offload_order *work, struct codec *question, struct diag *diag,
+                         struct codec *out)
 {
-    struct object_page page = {.next = {"", 0}};
-    struct buf from = hive__buf(self);
+    struct hive_walk *walk = CONTAINER_OF(work, struct hive_walk, work);
+    struct object_page page;
+    size_t count = 0;
 
-    TRY(hive__store(self, &walk->store));
-    do {
-        buf_clear(&from);
-        buf_str(&from, page.next);
-        TRY(buf_finish(&from, "the place in a list", self->diag));
-        arena_rewind(&walk->arena, KEPT_BYTES);
-        TRY(walk->store->ops->list(walk->store, folder, buf_view(&from), &walk->arena, self->diag,
-                                   &page));
-        TRY(ALLOCATE(&walk->arena, walk->files, page.count + 1, self->diag));
-        size_t count = 0;
-        for (size_t i = 0; i < page.count; i++) {
-            const struct object_entry file = page.entries[i];
-            walk->newest_ms = u64_max(walk->newest_ms, file.modified_ms);
-            if (str_ends(file.location, STR("/"))) /* Hadoop's marker of a folder on S3 */
-                continue;
-            walk->oldest_ms = u64_min(walk->oldest_ms, file.modified_ms);
-            walk->fingerprint += hash128(file.location, file.bytes * 31 + file.modified_ms).low;
-            walk->files[count] = file.location;
-            page.entries[count++] = file;
-        }
-        page.count = count;
-        walk->file_count += count;
-        if (count > 0 && walk->visit != NULL)
-            TRY(walk->visit(self, walk, &page));
-    } while (page.next.size > 0 && !walk->is_done);
+    walk->arena = question->arena;
+    TRY(folder_page_read(question, work->folder, diag, &page));
+    TRY(ALLOCATE(walk->arena, walk->files, page.count + 1, diag));
+    for (size_t i = 0; i < page.count; i++)
+        if (!str_ends(page.entries[i].location, STR("/"))) /* Hadoop's marker of a folder on S3 */
+            walk->files[count++] = page.entries[i].location;
+    if (count > 0 && !walk->is_done)
+        TRY(walk->visit(walk->call, walk, count));
+    (void)codec_number(out, walk->is_done);
     return OK;
 }
 
 status hive__walk(struct hive_call *self, struct str folder, struct hive_walk *walk)
 {
-    walk->oldest_ms = UINT64_MAX;
-    arena_init(&walk->arena, allocator_heap(), PAGE_BYTES);
+    struct catalog_ident table = {&self->table.database, 1, self->table.name};
+    struct codec found;
+    struct arena arena;
+
+    walk->call = self;
+    walk->work =
+        (struct offload_order){walk->work.source.size > 0 ? JOBS_KIND_COPY : JOBS_KIND_LIST,
+                               &self->warehouse,
+                               folder,
+                               walk->work.source,
+                               folder_plan(walk->visit != NULL),
+                               walk->work.weight,
+                               table.name.size > 0 ? &table : NULL,
+                               .is_requested = true,
+                               .answer = walk->visit != NULL ? visit_page : NULL};
+    arena_init(&arena, allocator_heap(), RESULT_BYTES);
     hive__pause(self);
-    status result = walk_pages(self, folder, walk);
-    arena_deinit(&walk->arena);
+    status result = offload_run(self->call.api->offload, &walk->work, &arena, self->diag, &found);
+    if (is_ok(result)) {
+        codec_numbers(&found, &walk->found, sizeof(walk->found));
+        result = codec_finish(&found, self->diag);
+    }
+    walk->work.table = NULL;
+    arena_deinit(&arena);
     return hive__resume(self, result);
 }
 
-status hive__find_holder(struct hive_call *self, struct hive_walk *walk,
-                         const struct object_page *page)
+status hive__find_holder(struct hive_call *self, struct hive_walk *walk, size_t count)
 {
     struct str holder;
 
-    TRY(gate_find_holder(self->call.api->gate, &walk->order, walk->files, page->count, &walk->arena,
+    TRY(gate_find_holder(self->call.api->gate, &walk->order, walk->files, count, walk->arena,
                          self->diag, &holder));
     walk->is_done = holder.size > 0;
     walk->holder = walk->is_done ? arena_copy(self->arena, holder) : STR("");

@@ -6,7 +6,9 @@
  * A method reads a snapshot and writes its result. One that changes something runs on a thread of
  * this API, and waits there for each request that it makes to the catalog.
  */
+#include "io/offload/folders.h"
 #include "server/api/rest/call.h"
+#include "server/background/offload/offload.h"
 #include "server/background/removal/hive_leftovers.h"
 #include "state/catalog/hive/hive.h"
 
@@ -133,19 +135,18 @@ status hive__store(struct hive_call *self, struct object_store **out);
 
 /* A listing of a folder, a page at a time, without the markers that Hadoop makes on S3. */
 struct hive_walk;
-typedef status hive_visit(struct hive_call *self, struct hive_walk *walk,
-                          const struct object_page *page);
+typedef status hive_visit(struct hive_call *self, struct hive_walk *walk, size_t count);
 struct hive_walk {
-    hive_visit *visit;       /* may be NULL; runs without a snapshot */
+    hive_visit *visit;       /* may be NULL; runs on any thread, without a snapshot */
     struct gate_order order; /* for hive__find_holder */
     bool is_done;            /* a visit ends the listing */
 
-    struct object_store *store;
-    struct arena arena; /* of the page */
-    struct str *files;  /* of the page */
+    struct hive_call *call;
+    struct offload_order work; /* The caller may set its weight, and the source of a copy. */
+    struct arena *arena;       /* of the page */
+    struct str *files;         /* of the page */
 
-    uint64_t file_count, fingerprint, oldest_ms;
-    uint64_t newest_ms; /* of the markers too */
+    struct folder_summary found;
     struct str holder;
 };
 /* `folder` is canonical. Takes a new snapshot. */

@@ -78,11 +78,10 @@ status hive__check_location(struct hive_call *self, struct hive_value table, str
 
 /* A Delta or Hudi log in the folder itself is that of the new table, which its engine has
  * written. */
-static status find_table(struct hive_call *self, struct hive_walk *walk,
-                         const struct object_page *page)
+static status find_table(struct hive_call *self, struct hive_walk *walk, size_t count)
 {
     (void)self;
-    for (size_t i = 0; i < page->count; i++)
+    for (size_t i = 0; i < count; i++)
         walk->is_done |=
             is_metadata_file(walk->files[i]) ||
             foreign_table_has_log_at(str_from_pos(walk->files[i], walk->order.folder.size + 1));
@@ -107,8 +106,8 @@ status hive__has_foreign_files(struct hive_call *self, struct str location, bool
     TRY(catalog_leftover_kept_ms(&self->context, self->warehouse.id, place, &kept_ms));
     if (asks_gate || kept_ms != 0) {
         TRY(hive__walk(self, place, &all));
-        *out = all.holder.size > 0 || all.oldest_ms <= kept_ms;
-        if (*out || all.file_count == 0)
+        *out = all.holder.size > 0 || all.found.oldest_ms <= kept_ms;
+        if (*out || all.found.file_count == 0)
             return OK;
     }
     TRY(hive__walk(self, place, &tables));

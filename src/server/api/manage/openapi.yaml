@@ -1061,6 +1061,29 @@ security:
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Receipt"}}}}
         default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/leader":
+    "post":
+      operationId: "tellLeader"
+      "tags": ["Workers"]
+      summary: "Carries a private message between `tarn worker` and a leader of the same version."
+      x-access-rule: "TASK_MESSAGE"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/LeaderMessage"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/LeaderMessage"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/file-work":
+    "get":
+      operationId: "listFileWork"
+      "tags": ["Workers"]
+      summary: "Lists the imports, measurements and other work on files for which the leader waits."
+      x-access-rule: "FILE_WORK_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FileWorkList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
   "/management/v1/pools/{name}":
     "post":
       operationId: "sizePool"
@@ -2044,6 +2067,29 @@ components:
         "state": {"type": "string", "x-extensible-enum": ["live", "waiting", "leaving", "gone"], "description": "Known values are live, waiting, leaving, gone."}
         "table": {"type": "string"}
         deletion: {"$ref": "#/components/schemas/Deletion"}
+    FileWork:
+      "type": "object"
+      description: "Work on the files of one folder."
+      additionalProperties: true
+      required: ["kind", "phase", "warehouse", "folder", "own", "files", "running-ms"]
+      properties:
+        "kind": {"type": "string"}
+        "phase": {"type": "string"}
+        warehouse: {"type": "string"}
+        folder: {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "table": {"type": "string"}
+        "own": {"type": "boolean", "description": "A request of the caller waits for this work."}
+        "task": {"type": "integer", "format": "int64", "description": "It is missing while the leader does the work itself."}
+        "files": {"type": "integer", "format": "int64", "description": "So many files were handled. A file counts once in each pass."}
+        running-ms: {"type": "integer", "format": "int64"}
+    FileWorkList:
+      "type": "object"
+      description: "The work on files that is running."
+      additionalProperties: true
+      required: ["work"]
+      properties:
+        "work": {"type": "array", "items": {"$ref": "#/components/schemas/FileWork"}}
     FirstAdministrator:
       "type": "object"
       description: "The administrator to create."
@@ -2243,6 +2289,14 @@ components:
         "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
         "id": {"type": "integer", "format": "int64", "description": "tarn's own worker repeats this value here, and the server ignores it."}
         "fence": {"type": "integer", "format": "int64", "description": "tarn's own worker repeats this value here, and the server ignores it."}
+    LeaderMessage:
+      "type": "object"
+      description: "A message whose content is no part of the API."
+      additionalProperties: true
+      required: ["message"]
+      properties:
+        message: {"type": "string", "description": "It is in base64."}
+        "fence": {"type": "integer", "format": "int64", "description": "A worker must send it."}
     LogLine:
       "type": "object"
       description: "A line of a task's log."

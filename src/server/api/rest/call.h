@@ -153,7 +153,7 @@ status call__prepare_delta(struct api_call *call);
 struct call_import {
     const struct format_ops *format;
     struct str folder;
-    const void *entry; /* for format->import */
+    const struct hive_adoption *entry; /* NULL: the format has a log */
 };
 status call__import(struct api_call *call, const struct call_import *import);
 /* adopt.c: the same for the Hive table whose name the request registers. */

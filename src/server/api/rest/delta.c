@@ -3,13 +3,16 @@
  * delta.c - reads and writes the files for which an evaluation waits (state/catalog/delta/delta.h),
  * and those of a table of another format that is registered. Pool thread.
  */
-#include "io/catalog/table_files.h"
 #include "server/api/rest/call.h"
+#include "server/background/foreign/run.h"
 
 enum { TRIES_MAX = 30, PATIENCE_S = 60 };
 
 struct work {
     struct foreign_table_files files;
+    struct offload_order order;
+    struct str location;
+    struct catalog_ident table;
     struct api_call *call;
     struct catalog_warehouse warehouse;
     struct catalog_delta_step *step;
@@ -24,6 +27,12 @@ static status allows(struct foreign_table_files *self, struct str file, struct a
     const struct work *work = CONTAINER_OF(self, struct work, files);
 
     return call__check_own_file(work->call, &work->warehouse, work->step->table, file, arena, diag);
+}
+
+static status order_allows(struct offload_order *self, struct str file, struct arena *arena,
+                           struct diag *diag)
+{
+    return allows(&CONTAINER_OF(self, struct work, order)->files, file, arena, diag);
 }
 
 /* Nothing is committed by now, so no answer may leave that in doubt. */
@@ -51,7 +60,10 @@ static status run(struct work work, struct str location, status (*act)(struct wo
 
     work.files.warehouse = &work.warehouse;
     work.files.cache = call->api->bodies;
-    work.files.allows = work.step != NULL ? allows : NULL;
+    work.files.allows = allows;
+    work.location = location;
+    work.order = (struct offload_order){
+        .warehouse = &work.warehouse, .is_requested = true, .user = call->request.user};
     TRY(node_read(call->api->node, &call->diag, &snapshot));
     status result =
         catalog_warehouse_get(&snapshot->reader, call->exchange->arena, call->request.warehouse,
@@ -61,13 +73,12 @@ static status run(struct work work, struct str location, status (*act)(struct wo
     kv_snapshot_close(snapshot);
     TRY(result);
     arena_init(&work.arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
-    result = foreign_table_files_open(&work.files, call->api->env, location, &work.diag);
-    result = foreign_files_close(&work.files.all, is_ok(result) ? act(&work) : result, &work.diag);
+    result = act(&work);
     arena_deinit(&work.arena);
     return explain(&work, result, before);
 }
 
-static status make_ready(struct work *work)
+static status translate(struct work *work)
 {
     struct api_call *call = work->call;
     struct foreign_store *store = &work->files.all.base;
@@ -83,6 +94,40 @@ static status make_ready(struct work *work)
     if (call->delta.has_commit)
         TRY(foreign_files_rely_on(&work->files.all, catalog_delta_commit_file(&job), &work->diag));
     return catalog_delta_prepare(&job);
+}
+
+/* Turning a log on, adopting it and releasing it concern all files of the table. */
+static status switch_log(struct work *work)
+{
+    struct api_call *call = work->call;
+    struct catalog_delta_step *step = work->step;
+    const struct foreign_plan plan = {work->location, .metadata = step->metadata,
+                                      .request = step->request};
+    struct foreign_result made;
+
+    work->order.kind = JOBS_KIND_SWITCH;
+    work->order.table = &call->request.ident;
+    work->order.allows = order_allows;
+    work->order.weight = foreign_weight_of(step->metadata, &work->arena);
+    TRY(foreign_run(call->api->offload, &work->order, plan, call->exchange->arena, &work->diag,
+                    &made));
+    step->prepared = made.prepared;
+    return OK;
+}
+
+static status make_ready(struct work *work)
+{
+    const struct delta_request *request = &work->step->request;
+    struct api_call *call = work->call;
+
+    if (call->request.op == CATALOG_TABLE_COMMIT && !call->delta.has_commit &&
+        (request->state.version < 0 || request->from == DELTA_BY_PATH ||
+         request->to == DELTA_BY_PATH))
+        return switch_log(work);
+    status opened =
+        foreign_table_files_open(&work->files, call->api->env, work->location, &work->diag);
+    return foreign_files_close(&work->files.all, is_ok(opened) ? translate(work) : opened,
+                               &work->diag);
 }
 
 static status prepare_step(struct api_call *call, struct catalog_delta_step *step)
@@ -129,17 +174,25 @@ static status name_metadata(struct work *work)
 {
     static const char *const replaced[] = {"metadata-location", NULL};
     struct api_call *call = work->call;
-    struct str location;
+    struct foreign_plan plan = {work->location};
+    struct foreign_result made;
     struct json_writer w;
     struct buf body;
 
-    TRY(work->import->format->import(&work->files.all.base, work->import->entry, &work->arena,
-                                     &work->diag, &location));
+    if (work->import->entry != NULL)
+        plan.hive = *work->import->entry;
+    else
+        plan.log_folder = str_from(work->import->format->log_folder);
+    work->table = call->request.ident;
+    work->table.name = json_text(call->request.body, "name");
+    work->order.kind = JOBS_KIND_IMPORT;
+    work->order.table = &work->table;
+    TRY(foreign_run(call->api->offload, &work->order, plan, &work->arena, &work->diag, &made));
     buf_init(&body, call->exchange->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
     (void)jw_members(&w, call->request.body, replaced);
-    jw_put_str(&w, replaced[0], location);
+    jw_put_str(&w, replaced[0], made.metadata_location);
     jw_end(&w);
     return json_parse_buf(&body, &work->diag, &call->request.body);
 }

@@ -7,26 +7,24 @@
  * the files that are beyond the log's retention.
  */
 #include "base/property.h"
-#include "io/catalog/table_files.h"
+#include "server/background/foreign/run.h"
 #include "server/background/scheduler/catalog_work.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
-#include "table/delta/tidy.h"
 
 #include <inttypes.h>
 
 struct foreign_task {
-    struct foreign_table_files files;
+    struct offload_order order;
     struct catalog_work *work;
     struct catalog_delta_log log;
 
-    struct str metadata; /* empty: there is nothing to follow */
-    format_advance *advance;
-    struct format_step step;
+    struct str metadata; /* empty: there is nothing to do */
+    struct foreign_plan plan;
+    struct foreign_result made;
 
     int64_t version;
-    struct delta_tidied tidied;
     struct gate_outcome outcome;
 };
 
@@ -54,25 +52,16 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
     return OK;
 }
 
-static status go_on(struct foreign_store *self, uint64_t files, struct diag *diag)
-{
-    struct purge_host *host = CONTAINER_OF(self, struct foreign_task, files.all.base)->work->host;
-
-    (void)files;
-    return host->go_on(host) ? OK : FAIL(diag, CANCELLED, "the task was stopped; it will go on");
-}
-
-static status with_files(struct foreign_task *task,
-                         status (*act)(struct foreign_task *, struct diag *), struct diag *diag)
+static status run(struct foreign_task *task, enum jobs_kind_id kind, struct diag *diag)
 {
     struct catalog_work *work = task->work;
 
-    task->files.warehouse = &work->place.warehouse;
-    task->files.cache = work->cache;
-    TRY(stores_get(work->stores, task->files.warehouse, diag, &task->files.all.store));
-    status result = foreign_table_files_open(&task->files, work->env, task->log.location, diag);
-    task->files.all.base.progress = go_on;
-    return foreign_files_close(&task->files.all, is_ok(result) ? act(task, diag) : result, diag);
+    task->order.kind = kind;
+    task->order.warehouse = &work->place.warehouse;
+    task->order.table = &work->ident;
+    task->order.whole = work->task;
+    task->plan.location = task->log.location;
+    return foreign_run(work->offload, &task->order, task->plan, work->arena, diag, &task->made);
 }
 
 /* --- following and adopting --- */
@@ -82,7 +71,7 @@ static status prepare_step(struct catalog_work *work, struct catalog_context *co
 {
     TRY(prepare(work, context));
     struct foreign_task *task = work->foreign;
-    task->advance = format->ops->follow;
+    task->plan.log_folder = str_from(format->ops->log_folder);
     /* The commit that has released a table must be in its folder first. */
     if (task->log.followed != format || task->log.commit_count > 0)
         return OK;
@@ -90,20 +79,10 @@ static status prepare_step(struct catalog_work *work, struct catalog_context *co
                                   &task->metadata);
 }
 
-static status advance(struct foreign_task *task, struct diag *diag)
-{
-    struct arena *arena = task->work->arena;
-    const struct table *table;
-    const struct json *json;
-
-    TRY(json_parse_document(arena, task->metadata, diag, &json));
-    TRY(table_parse(json, arena, diag, &table));
-    return task->advance(&task->files.all.base, table, arena, diag, &task->step);
-}
-
 static status step_act(struct catalog_work *work, struct diag *diag)
 {
-    return work->foreign->metadata.size == 0 ? OK : with_files(work->foreign, advance, diag);
+    work->foreign->plan.metadata = work->foreign->metadata;
+    return work->foreign->metadata.size == 0 ? OK : run(work->foreign, JOBS_KIND_FOLLOW, diag);
 }
 
 static status commit(struct catalog_work *work, struct catalog_context *context)
@@ -122,7 +101,7 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
         now.state.version != work->foreign->log.state.version ||
         !str_eq(now.followed_state, work->foreign->log.followed_state))
         return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
-    TRY(json_parse_document(context->arena, work->foreign->step.body, context->diag,
+    TRY(json_parse_document(context->arena, work->foreign->made.step.body, context->diag,
                             &request.body));
     context->is_maintenance = true;
     status result = catalog_mutate(context, &request, &response);
@@ -133,7 +112,7 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
 static status step_change(struct catalog_work *work, struct catalog_context *context,
                           struct jobs_context *jobs, struct buf *out)
 {
-    const struct format_step *step = &work->foreign->step;
+    const struct format_step *step = &work->foreign->made.step;
 
     if (step->body.size > 0)
         TRY(commit(work, context));
@@ -147,14 +126,14 @@ static status step_change(struct catalog_work *work, struct catalog_context *con
 static status prepare_delta(struct catalog_work *work, struct catalog_context *context)
 {
     TRY(prepare_step(work, context, &followed_delta));
-    return TEXT_PRINTF(work->arena, work->foreign->step.result, context->diag,
+    return TEXT_PRINTF(work->arena, work->foreign->made.step.result, context->diag,
                        "{\"version\":%" PRId64 "}", work->foreign->version);
 }
 
 static status prepare_hudi(struct catalog_work *work, struct catalog_context *context)
 {
     TRY(prepare_step(work, context, &followed_hudi));
-    work->foreign->step.result = STR("{\"instant\":\"\"}");
+    work->foreign->made.step.result = STR("{\"instant\":\"\"}");
     return OK;
 }
 
@@ -163,7 +142,7 @@ static status prepare_adoption(struct catalog_work *work, struct catalog_context
     TRY(prepare_hudi(work, context));
     if (work->foreign->log.followed != &followed_hudi)
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "the table follows no Hudi timeline");
-    work->foreign->advance = followed_hudi.ops->adopt;
+    work->foreign->plan.adopts = true;
     /* Hudi's entry would go on showing old rows, and TRUNCATE on it would delete the folder. */
     return catalog_hive_check_alone(context, &work->place.warehouse, work->place.table.object_id,
                                     work->foreign->log.location);
@@ -175,46 +154,53 @@ const struct catalog_work_kind hudi_adopt_kind = {prepare_adoption, step_act, st
 
 /* --- tidying --- */
 
-static status remove_by_gate(struct foreign_store *self, const struct str *locations, size_t count,
-                             struct diag *diag)
+static status remove_by_gate(struct offload_order *self, struct codec *question, struct diag *diag,
+                             struct codec *out)
 {
-    struct foreign_task *task = CONTAINER_OF(self, struct foreign_task, files.all.base);
+    struct foreign_task *task = CONTAINER_OF(self, struct foreign_task, order);
     const struct catalog_drop_job *table = &task->work->place.table;
     const struct gate_order order = {table->warehouse, table->object_id, GATE_DELTA_LOG,
                                      .cause = catalog_work_cause(task->work, DELETION_DELTA_LOG)};
-    struct arena arena;
+    struct buf list = {.size = 0};
 
-    arena_init(&arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
-    struct str *files = ARENA_ARRAY(&arena, struct str, count + 1);
-    status result = files != NULL ? OK : NO_MEMORY(diag);
-    for (size_t i = 0; i < count && is_ok(result); i++)
-        result = task->files.all.find(&task->files.all, locations[i], &arena, diag, &files[i]);
-    if (is_ok(result))
-        result = gate_delete(task->work->gate, &order, files, count, diag, &task->outcome);
-    arena_deinit(&arena);
-    return result;
+    (void)out;
+    codec_texts(question, &list);
+    TRY(codec_finish(question, diag));
+    struct str *files = BUF_ITEMS(list, struct str);
+    for (size_t i = 0; i < BUF_COUNT(list, struct str); i++) {
+        TRY(catalog_file_check(question->arena, self->warehouse, files[i], "The file", diag,
+                               &files[i]));
+        if (!catalog_location_within(files[i], self->folder))
+            return FAIL(diag, DENIED, "the worker has named a file outside the table's folder");
+    }
+    return gate_delete(task->work->gate, &order, files, BUF_COUNT(list, struct str), diag,
+                       &task->outcome);
 }
 
-static status tidy(struct foreign_task *task, struct diag *diag)
+static status prepare_tidy(struct catalog_work *work, struct catalog_context *context)
 {
-    const struct catalog_drop_job *table = &task->work->place.table;
-
-    /* Its checkpoints are a part of the log, which only the owner writes. */
-    TRY(gate_check(task->work->gate,
-                   &(struct gate_order){table->warehouse, table->object_id, GATE_DELTA_LOG}, diag));
-    task->files.all.base.remove = remove_by_gate;
-    TRY(delta_tidy(&task->files.all.base, task->work->arena, diag, &task->tidied));
-    task->version = task->tidied.version;
-    return OK;
+    TRY(prepare(work, context));
+    if (work->foreign->log.mode == DELTA_BY_PATH || work->foreign->log.state.version < 0)
+        return OK;
+    return catalog_delta_metadata(context, work->place.warehouse.id, work->place.table.object_id,
+                                  &work->foreign->metadata);
 }
 
 static status tidy_act(struct catalog_work *work, struct diag *diag)
 {
-    const struct catalog_delta_log *log = &work->foreign->log;
+    const struct catalog_drop_job *table = &work->place.table;
+    struct foreign_task *task = work->foreign;
 
-    return log->mode == DELTA_BY_PATH || log->state.version < 0
-               ? OK
-               : with_files(work->foreign, tidy, diag);
+    if (task->metadata.size == 0)
+        return OK;
+    /* Its checkpoints are a part of the log, which only the owner writes. */
+    TRY(gate_check(work->gate,
+                   &(struct gate_order){table->warehouse, table->object_id, GATE_DELTA_LOG}, diag));
+    task->order.answer = remove_by_gate;
+    task->order.weight = foreign_weight_of(task->metadata, work->arena);
+    TRY(run(task, JOBS_KIND_CHECKPOINT, diag));
+    task->version = task->made.tidied.version;
+    return OK;
 }
 
 static status tidy_change(struct catalog_work *work, struct catalog_context *context,
@@ -226,8 +212,8 @@ static status tidy_change(struct catalog_work *work, struct catalog_context *con
     (void)jobs;
     buf_printf(out,
                "{\"version\":%" PRId64 ",\"actions\":%" PRIu64 ",\"removed-files\":%" PRIu64 "}",
-               task->version, task->tidied.actions, task->outcome.removed);
+               task->version, task->made.tidied.actions, task->outcome.removed);
     return OK;
 }
 
-const struct catalog_work_kind delta_tidy_kind = {prepare, tidy_act, tidy_change};
+const struct catalog_work_kind delta_tidy_kind = {prepare_tidy, tidy_act, tidy_change};

@@ -142,7 +142,7 @@ status meter_open(const struct meter_config *config, struct diag *diag, struct m
         return FAIL(diag, NOMEM, "could not start the meters: no memory");
     meter->config = *config;
     meter->host =
-        (struct meter_host){config->node, config->stores, config->options, config->log, go_on};
+        (struct meter_host){config->node, config->offload, config->options, config->log, go_on};
     meter->loop = (struct loop){&loop_kind, meter, config->node};
     status result = loop_start(&meter->loop, config->env, diag);
     if (is_ok(result))

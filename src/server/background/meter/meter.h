@@ -9,7 +9,7 @@
 struct meter_config {
     struct env *env;
     struct node *node;
-    struct stores *stores;
+    struct offload *offload;
     struct loads *loads;
     const struct catalog_options *options;
     struct log *log;

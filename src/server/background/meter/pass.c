@@ -14,8 +14,6 @@
 #include "io/catalog/name.h"
 #include "replica/node/proposal.h"
 #include "server/background/damage.h"
-#include "server/background/meter/difference.h"
-#include "server/background/meter/listing.h"
 #include "state/catalog/lookup.h"
 #include "state/catalog/removal/sharers.h"
 #include "state/kv/cluster_version.h"
@@ -44,7 +42,6 @@ struct pass {
     struct arena page;  /* for some names, and their results */
     struct arena table; /* for one table */
     struct catalog_warehouse warehouse;
-    struct object_store *store;
     struct buf results;
     unsigned failures; /* in a row */
     bool has_new_links;
@@ -156,13 +153,6 @@ static status keep(struct pass *pass, struct result result)
     return OK;
 }
 
-static status open_store(struct pass *pass)
-{
-    return pass->store != NULL
-               ? OK
-               : stores_get(pass->host->stores, &pass->warehouse, pass->diag, &pass->store);
-}
-
 /* --- one table --- */
 
 /* Only a listing sees orphans, classes, and what has become old. */
@@ -247,25 +237,24 @@ static status measure(struct visit *visit)
     struct pass *pass = visit->pass;
     struct table_group *group = &visit->group;
     struct usage_meter *meter = &visit->result.meter;
-    struct usage_numbers now = meter->numbers;
-    bool follows = false;
-    TRY(open_store(pass));
-    group->store = pass->store;
+    struct measurement made = {MEASURE_BY_DIFFERENCE, .numbers = meter->numbers};
+    const struct catalog_ident *name = visit->name.size > 0 ? &visit->named->ident : NULL;
     if (!visit->must_list)
-        TRY(difference_follow(group, &now, &follows, &visit->result.deleted));
-    if (!follows && !visit->must_list && !may_list(pass, &meter->numbers)) {
-        visit->result.deleted = 0;
+        TRY(meter_measure(pass->host, group, name, &made));
+    bool follows = made.follows;
+    if (!follows && !visit->must_list && !may_list(pass, &meter->numbers))
         return OK;
-    }
     if (!follows) {
-        TRY(listing_of_table(group, now_ms(pass), &now));
-        visit->result.pages = now.listed_files / PAGE_FILES + 1;
-        visit->result.deleted = deleted_between(&meter->numbers, &now);
+        made = (struct measurement){MEASURE_BY_LISTING, now_ms(pass), .numbers = meter->numbers};
+        TRY(meter_measure(pass->host, group, name, &made));
+        visit->result.pages = made.numbers.listed_files / PAGE_FILES + 1;
+        made.freed_bytes = deleted_between(&meter->numbers, &made.numbers);
     }
+    struct usage_numbers now = made.numbers;
     TRY(buf_finish(&group->links, "the links of a table", pass->diag));
     visit->result.links = buf_view(&group->links);
     /* Missing files also shrink the listing. Do not report them as freed bytes. */
-    visit->result.deleted = now.missing > 0 ? 0 : visit->result.deleted;
+    visit->result.deleted = now.missing > 0 ? 0 : made.freed_bytes;
     *(follows ? &pass->sums->followed : &pass->sums->listed) += 1;
     now.version = group->table.version;
     now.current = (uint64_t)group->table.current;
@@ -283,10 +272,9 @@ static status settle_gone(struct visit *visit)
 {
     struct pass *pass = visit->pass;
     struct usage_meter *meter = &visit->result.meter;
-    TRY(open_store(pass));
-    struct listing_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
+    struct rest_numbers rest = {.files = 0};
     if (meter->folder.size > 0 && str_starts(meter->folder, pass->warehouse.location))
-        TRY(listing_of_rest(&rest, meter->folder));
+        TRY(meter_measure_rest(pass->host, &pass->warehouse, meter->folder, pass->diag, &rest));
     for (int holder = 0; holder < HOLDERS; holder++)
         for (int class_ = 0; class_ < USAGE_CLASSES; class_++)
             pass->left_behind.of[holder][class_] += rest.bytes.of[holder][class_];
@@ -367,7 +355,7 @@ static status visit_table(struct pass *pass, const struct catalog_named *named)
     struct visit visit = {.pass = pass,
                           .named = named,
                           .name = name_of(&named->ident, &pass->table),
-                          .group = {pass->host, &pass->warehouse, &pass->table, pass->diag},
+                          .group = {NULL, &pass->warehouse, &pass->table, pass->diag},
                           .result = {.resource = {pass->warehouse.id, named->id}}};
     status result = update(&visit);
     pass->sums->tables += visit.name.size > 0 ? 1 : 0;
@@ -490,9 +478,9 @@ static status visit_rest(struct pass *pass)
         for (int class_ = 0; class_ < USAGE_CLASSES; class_++)
             numbers->bytes.of[holder][class_] += pass->left_behind.of[holder][class_];
     if (lists) {
-        TRY(open_store(pass));
-        struct listing_rest rest = {pass->host, &pass->warehouse, pass->store, pass->diag};
-        TRY(listing_of_rest(&rest, pass->warehouse.location));
+        struct rest_numbers rest = {.files = 0};
+        TRY(meter_measure_rest(pass->host, &pass->warehouse, pass->warehouse.location, pass->diag,
+                               &rest));
         uint64_t outside = pass->outside;
         for (int class_ = 0; class_ < USAGE_CLASSES; class_++) {
             uint64_t *orphans = &rest.bytes.of[HOLDER_ORPHANS][class_];

@@ -3,7 +3,7 @@
 /*
  * pass.h - measures the tables of a warehouse that need it, and stores the results.
  */
-#include "server/background/meter/table_group.h"
+#include "server/background/meter/host.h"
 
 struct pass_wish {
     struct str warehouse;       /* empty: the default one */

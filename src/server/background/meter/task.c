@@ -7,7 +7,6 @@
  * Without a table the task is for the namespace, the warehouse, or "all-warehouses".
  */
 #include "base/property.h"
-#include "server/background/meter/difference.h"
 #include "server/background/meter/meter.h"
 #include "server/background/meter/pass.h"
 #include "state/catalog/ident.h"
@@ -34,8 +33,8 @@ static bool go_on(struct meter_host *base)
 static struct task_host host_of(const struct catalog_work *work)
 {
     const struct handover_host *node = work->host->handover;
-    return (struct task_host){{node->node, work->stores, node->options, node->log, go_on},
-                              work->host};
+    return (struct task_host){
+        {node->node, work->offload, node->options, node->log, go_on, work->task}, work->host};
 }
 
 /* --- measure-bytes --- */
@@ -123,13 +122,18 @@ static status read_table_group(struct catalog_context *context, void *user)
 status meter_weigh_expiry(struct catalog_work *work, struct diag *diag, uint64_t *out_bytes)
 {
     struct task_host host = host_of(work);
-    struct weighing weighing = {{&host.base, &work->place.warehouse, work->arena, diag},
+    struct weighing weighing = {{NULL, &work->place.warehouse, work->arena, diag},
                                 work->place.table.object_id};
     TRY(meter_read(&host.base, work->arena, diag, read_table_group, &weighing));
     *out_bytes = 0;
     if (weighing.group.table.is_followed) /* it loses only rows */
         return OK;
-    TRY(stores_get(work->stores, &work->place.warehouse, diag, &weighing.group.store));
-    return difference_of_expiry(&weighing.group, work->expiry.snapshots,
-                                work->expiry.snapshot_count, out_bytes);
+    struct measurement made = {MEASURE_AN_EXPIRY};
+    buf_init(&made.snapshots, work->arena, SIZE_MAX);
+    if (work->expiry.snapshot_count > 0)
+        buf_append(&made.snapshots, work->expiry.snapshots,
+                   work->expiry.snapshot_count * sizeof(int64_t));
+    TRY(meter_measure(&host.base, &weighing.group, &work->ident, &made));
+    *out_bytes = made.freed_bytes;
+    return OK;
 }

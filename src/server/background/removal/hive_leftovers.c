@@ -11,6 +11,7 @@
  */
 #include "server/background/removal/hive_leftovers.h"
 
+#include "io/offload/folders.h"
 #include "replica/node/proposal.h"
 #include "server/background/loop.h"
 #include "state/catalog/hive/hive.h"
@@ -22,6 +23,7 @@ struct hive_leftovers {
     struct node *node;
     struct stores *stores;
     struct gate *gate;
+    struct offload *offload;
     const struct catalog_options *options;
     struct log *log;
     uint64_t pause_ns; /* It doubles after each round with a failure. */
@@ -269,29 +271,42 @@ static void remove_folders(struct batch *batch)
     }
 }
 
+struct emptying {
+    struct offload_order order;
+    struct batch *batch;
+    struct gate_outcome *outcome;
+};
+
+static status take_page(struct offload_order *order, struct codec *question, struct diag *diag,
+                        struct codec *out)
+{
+    struct emptying *emptying = CONTAINER_OF(order, struct emptying, order);
+    struct batch *batch = emptying->batch;
+    struct object_page page;
+
+    TRY(folder_page_read(question, order->folder, diag, &page));
+    arena_rewind(&batch->scratch, KEPT_BYTES);
+    /* Check the row after the listing, so that the page has no file of a later table (F1). */
+    if (batch->is_due && batch->current.is_stored)
+        TRY(propose(batch, &take));
+    (void)codec_number(out, !batch->is_due);
+    return batch->is_due ? delete_page(batch, &page, emptying->outcome) : OK;
+}
+
 static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
 {
-    struct object_page page = {.next = {"", 0}};
-    struct buf from;
+    struct emptying emptying = {{JOBS_KIND_EMPTY, batch->warehouse, batch->current.folder,
+                                 .plan = folder_plan(true), .answer = take_page},
+                                batch,
+                                outcome};
+    struct codec summary;
 
-    buf_init(&from, &batch->arena, SIZE_MAX);
-    do {
-        if (background_is_stopping(&batch->self->loop.background))
-            return FAIL(batch->diag, CANCELLED, "the node is stopping");
-        buf_clear(&from);
-        buf_str(&from, page.next);
-        TRY(buf_finish(&from, "the place in a list", batch->diag));
-        arena_rewind(&batch->scratch, KEPT_BYTES);
-        TRY(batch->store->ops->list(batch->store, batch->current.folder, buf_view(&from),
-                                    &batch->scratch, batch->diag, &page));
-        batch->is_due = true;
-        /* Check the row after the listing, so that the page has no file of a later table (F1). */
-        if (batch->current.is_stored)
-            TRY(propose(batch, &take));
-        if (!batch->is_due)
-            return OK;
-        TRY(delete_page(batch, &page, outcome));
-    } while (page.next.size > 0);
+    if (has_copies(&batch->current))
+        TRY(offload_await_copies(batch->self->offload, batch->current.folder, batch->diag));
+    batch->is_due = true;
+    TRY(offload_run(batch->self->offload, &emptying.order, &batch->arena, batch->diag, &summary));
+    if (!batch->is_due)
+        return OK;
     remove_folders(batch);
     LOG(batch->self->log, INFO, "hive.files.deleted",
         "the files that a drop or rename has left are deleted, but for those that are needed",
@@ -434,14 +449,16 @@ static const struct loop_kind loop_kind = {
     .name = "hive-leftovers", .pause_ms = 1000, .lead = lead, .follow = follow};
 
 status hive_leftovers_open(struct env *env, struct node *node, struct stores *stores,
-                           struct gate *gate, const struct catalog_options *options,
-                           struct log *log, struct diag *diag, struct hive_leftovers **out)
+                           struct gate *gate, struct offload *offload,
+                           const struct catalog_options *options, struct log *log,
+                           struct diag *diag, struct hive_leftovers **out)
 {
     struct hive_leftovers *self = mem_zalloc(sizeof(*self));
 
     if (self == NULL)
         return FAIL(diag, NOMEM, "could not start the removal of the files of Hive tables");
-    *self = (struct hive_leftovers){node, stores, gate, options, log, .pause_ns = second_ns};
+    *self =
+        (struct hive_leftovers){node, stores, gate, offload, options, log, .pause_ns = second_ns};
     pthread_cond_init(&self->turn_ended, NULL);
     self->loop = (struct loop){&loop_kind, self, node};
     status result = loop_start(&self->loop, env, diag);

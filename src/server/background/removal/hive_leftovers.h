@@ -7,14 +7,16 @@
  *
  * Any thread may call these functions. They block, so no snapshot of the state should be open.
  */
+#include "server/background/offload/offload.h"
 #include "server/background/removal/gate.h"
 #include "state/catalog/hive/leftovers.h"
 
 struct hive_leftovers;
 /* Starts the thread. The arguments must stay valid until hive_leftovers_close. */
 status hive_leftovers_open(struct env *env, struct node *node, struct stores *stores,
-                           struct gate *gate, const struct catalog_options *options,
-                           struct log *log, struct diag *diag, struct hive_leftovers **out);
+                           struct gate *gate, struct offload *offload,
+                           const struct catalog_options *options, struct log *log,
+                           struct diag *diag, struct hive_leftovers **out);
 void hive_leftovers_close(struct hive_leftovers *self); /* may be NULL */
 
 /* Only one thread of a node copies or deletes the files of a table. The caller sets the first two

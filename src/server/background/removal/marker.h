@@ -4,9 +4,7 @@
  * marker.h - the file in a warehouse that names its owner (state/catalog/removal/owner.h).
  */
 #include "io/object_store/object.h"
-
-/* Below the warehouse's location. No table's files are deleted there. */
-#define MARKER_FOLDER "/_tarn"
+#include "state/catalog/removal/owner.h"
 
 struct marker {
     bool exists;

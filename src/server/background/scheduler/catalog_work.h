@@ -7,7 +7,7 @@
  * take long, so no snapshot of the state is open. `change` runs on the core thread, in the log
  * entry that ends the task.
  */
-#include "io/catalog/body_cache.h"
+#include "server/background/offload/offload.h"
 #include "server/background/removal/gate.h"
 #include "server/background/removal/handover.h"
 #include "server/background/removal/orphan_files.h"
@@ -32,7 +32,7 @@ struct catalog_work {
     struct env *env;
     struct purge_host *host;
     struct stores *stores;
-    struct body_cache *cache;
+    struct offload *offload;
     struct gate *gate;
     struct loads *loads;
     struct catalog_table_place place;

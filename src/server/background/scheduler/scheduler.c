@@ -156,7 +156,7 @@ static const struct loop_kind loop_kind = {.name = "scheduler",
                                            .failure_event = "scheduler.round.failed"};
 
 status scheduler_open(struct env *env, struct node *node, struct stores *stores,
-                      struct body_cache *cache, struct gate *gate, struct inboxes *inboxes,
+                      struct offload *offload, struct gate *gate, struct inboxes *inboxes,
                       struct loads *loads, const struct catalog_options *options,
                       const struct audit_options *audit, const struct scheduler_folders *shared,
                       struct log *log, struct metrics *metrics, struct diag *diag,
@@ -168,7 +168,7 @@ status scheduler_open(struct env *env, struct node *node, struct stores *stores,
     scheduler->env = env;
     scheduler->node = node;
     scheduler->stores = stores;
-    scheduler->cache = cache;
+    scheduler->offload = offload;
     scheduler->gate = gate;
     scheduler->inboxes = inboxes;
     scheduler->loads = loads;

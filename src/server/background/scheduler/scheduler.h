@@ -4,8 +4,8 @@
  * scheduler.h - the leader's part of the scheduler: changes of jobs that are due by time, and the
  * tasks of the queue "catalog", whose whole work is a change of the catalog.
  */
-#include "io/catalog/body_cache.h"
 #include "replica/node/node.h"
+#include "server/background/offload/offload.h"
 #include "server/background/stores.h"
 #include "state/access/audit.h"
 #include "state/catalog/catalog.h"
@@ -22,7 +22,7 @@ struct scheduler_folders {
 /* Starts the threads. The arguments must stay valid until scheduler_close. `shared` is NULL on a
  * node that is in no cluster. */
 status scheduler_open(struct env *env, struct node *node, struct stores *stores,
-                      struct body_cache *cache, struct gate *gate, struct inboxes *inboxes,
+                      struct offload *offload, struct gate *gate, struct inboxes *inboxes,
                       struct loads *loads, const struct catalog_options *options,
                       const struct audit_options *audit, const struct scheduler_folders *shared,
                       struct log *log, struct metrics *metrics, struct diag *diag,

@@ -45,7 +45,7 @@ struct scheduler {
     struct env *env;
     struct node *node;
     struct stores *stores;
-    struct body_cache *cache;
+    struct offload *offload;
     struct gate *gate;
     struct inboxes *inboxes;
     struct loads *loads;

@@ -123,7 +123,7 @@ static status work_off(struct scheduler_lane *lane, const struct jobs_task *task
                                 .now_ms = node_log_time_ms(scheduler->node),
                                 .host = &lane->host,
                                 .stores = scheduler->stores,
-                                .cache = scheduler->cache,
+                                .offload = scheduler->offload,
                                 .gate = scheduler->gate,
                                 .loads = scheduler->loads};
     uint64_t begun_cpu_ns = thread_time_ns();

@@ -11,6 +11,9 @@
  */
 #include "state/catalog/catalog.h"
 
+/* Below the warehouse's location. No table's files are deleted there. */
+#define MARKER_FOLDER "/_tarn"
+
 /* Why the cluster is not the owner. Their names are on disk. */
 enum owner_doubt {
     OWNER_SURE,

@@ -1,37 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_group.c - collects the snapshots that hold files in a table's folders, for metering.
+ * group_read.c - collects the snapshots that hold files in a table's folders, for metering.
  */
-#include "server/background/meter/table_group.h"
-
+#include "server/background/meter/host.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/removal/sharers.h"
 
 #include <stdlib.h>
 
-enum { ASK_BYTES_MAX = 16 << 20, EXPIRABLE_MAX = 1 << 20, LINKS_MAX = 1024 };
-
-status meter_go_on(struct meter_host *host, struct diag *diag)
-{
-    return host->go_on(host) ? OK : FAIL(diag, CANCELLED, "the measuring was stopped");
-}
-
-status meter_read(struct meter_host *host, struct arena *arena, struct diag *diag,
-                  meter_reader *reader, void *user)
-{
-    struct kv_snapshot *snapshot;
-    TRY(node_read_own(host->node, diag, &snapshot));
-    struct catalog_context context = {.view = &snapshot->reader,
-                                      .arena = arena,
-                                      .stamp = hlc_at_ms(node_log_time_ms(host->node)),
-                                      .options = host->options,
-                                      .diag = diag};
-    status result = reader(&context, user);
-    kv_snapshot_close(snapshot);
-    return result;
-}
-
-/* --- reading --- */
+enum { EXPIRABLE_MAX = 1 << 20 };
 
 static status take_loose(struct table_group *group, struct catalog_files *files,
                          struct file_reason hold)
@@ -181,64 +158,4 @@ status table_group_read(struct table_group *group, struct catalog_context *conte
         follow_retention(group, context, name);
     mark_heads(group);
     return add_relatives(group, context);
-}
-
-/* --- places --- */
-
-static status ask_state(struct catalog_context *context, void *user)
-{
-    struct table_group *group = user;
-    enum catalog_occupant occupant;
-    return catalog_occupant_of(context, group->warehouse, group->asked_folder, &occupant,
-                               &group->asked_table);
-}
-
-static bool is_in(const struct buf *folders, struct str file)
-{
-    for (size_t i = 0; i < BUF_COUNT(*folders, struct str); i++) {
-        struct str folder = BUF_ITEMS(*folders, struct str)[i];
-        if (file.size > folder.size && file.data[folder.size] == '/' && str_starts(file, folder))
-            return true;
-    }
-    return false;
-}
-
-status table_group_place(struct table_group *group, struct str file, enum place *out)
-{
-    struct str folder =
-        str_slice(file, 0, (size_t)u64_max((uint64_t)(str_rfind(file, '/') + 1), 1) - 1);
-    *out = PLACE_OWN;
-    if (group->is_alone && is_in(&group->folders, file))
-        return OK;
-    if (group->asked_folder.size == 0 || !str_eq(folder, group->asked_folder)) {
-        struct arena arena;
-        arena_init(&arena, allocator_heap(), ASK_BYTES_MAX);
-        group->asked_folder = folder;
-        status asked = meter_read(group->host, &arena, group->diag, ask_state, group);
-        arena_deinit(&arena);
-        bool is_kept = is_ok(asked) && folder.size <= sizeof(group->asked_text);
-        group->asked_folder = (struct str){group->asked_text, is_kept ? folder.size : 0};
-        memcpy(group->asked_text, folder.data, group->asked_folder.size);
-        TRY(asked);
-    }
-    *out = group->asked_table == group->table.id ? PLACE_OWN
-           : group->asked_table == 0             ? PLACE_OUTSIDE
-                                                 : PLACE_FOREIGN;
-    return OK;
-}
-
-/* Thousands of tables may write to one shared folder, each files of its own. */
-void table_group_link(struct table_group *group, struct str file, enum place place)
-{
-    size_t count = BUF_COUNT(group->links, uint64_t);
-    if (place == PLACE_OWN || count == LINKS_MAX || is_in(&group->shared, file) ||
-        is_in(&group->folders, file))
-        return;
-    uint64_t other = place == PLACE_FOREIGN
-                         ? group->asked_table
-                         : sharers_folder(str_from_pos(file, group->warehouse->location.size));
-    while (count > 0 && BUF_ITEMS(group->links, uint64_t)[count - 1] != other)
-        count--;
-    if (count == 0)
-        buf_append(&group->links, &other, sizeof(other));
 }

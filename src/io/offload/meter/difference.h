@@ -3,7 +3,7 @@
 /*
  * difference.h - keeps a table's bytes up by the manifests that have changed.
  */
-#include "server/background/meter/table_group.h"
+#include "io/offload/meter/table_group.h"
 #include "state/usage/meters.h"
 
 /* Brings `numbers` from the last measure up to the group, if only commits to main and expiries lie

@@ -1,43 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * listing.c - see listing.h. Sizes and classes are the listing's, so the sums are those of the
- * store.
+ * listing.c - counts a table's bytes by a listing, so that the sums are those of the store.
  */
-#include "server/background/meter/listing.h"
+#include "io/offload/meter/listing.h"
 
+#include "io/offload/meter/file_set.h"
 #include "io/removal/hadoop_files.h"
-#include "server/background/meter/file_set.h"
-#include "server/background/removal/marker.h"
 
-enum { PAGE_BYTES_MAX = 64 << 20 };
 static const uint64_t YOUNG_MS = 6 * 3600 * 1000;
 _Static_assert((int)OBJECT_ARCHIVE == (int)STORED_ARCHIVE, "a tier is a class");
-
-typedef status take_page(void *user, const struct object_page *page, struct arena *arena);
-
-static status each_page(struct meter_host *host, struct object_store *store, struct str folder,
-                        take_page *take, void *user, struct diag *diag)
-{
-    struct arena arenas[2]; /* two, since the next page begins with a name in this one */
-    struct object_page page = {.next = STR("")};
-    status result = OK;
-    arena_init(&arenas[0], allocator_heap(), PAGE_BYTES_MAX);
-    arena_init(&arenas[1], allocator_heap(), PAGE_BYTES_MAX);
-    size_t turn = 0;
-    do {
-        struct arena *arena = &arenas[turn++ % 2];
-        arena_rewind(arena, 1 << 20);
-        TRY_OUT(result, meter_go_on(host, diag));
-        TRY_OUT(result, store->ops->list(store, folder, page.next, arena, diag, &page));
-        TRY_OUT(result, take(user, &page, arena));
-    } while (page.next.size > 0);
-out:
-    arena_deinit(&arenas[1]);
-    arena_deinit(&arenas[0]);
-    return result;
-}
-
-/* --- a table --- */
 
 struct listing {
     struct file_set file_set;
@@ -68,11 +39,12 @@ static void count_unnamed(struct listing *listing, const struct object_entry *en
         listing->old_orphans += entry->bytes;
 }
 
-static status count_page(void *user, const struct object_page *page, struct arena *arena)
+static status count_page(void *user, struct object_page *page, struct arena *arena)
 {
     struct listing *listing = user;
     struct file_set *file_set = &listing->file_set;
     (void)arena;
+    file_set->group->work->files_done += page->count;
     for (const struct object_entry *entry = page->entries; entry < page->entries + page->count;
          entry++) {
         enum place place = PLACE_OWN;
@@ -106,8 +78,7 @@ static status settle(struct file_set *file_set)
         listing->files = listing->missing = listing->old_orphans = listing->young_orphans = 0;
     for (size_t i = 0; i < BUF_COUNT(group->folders, struct str); i++) {
         listing->folder = BUF_ITEMS(group->folders, struct str)[i];
-        TRY(each_page(group->host, group->store, listing->folder, count_page, listing,
-                      group->diag));
+        TRY(offload_each_page(group->work, listing->folder, count_page, listing));
     }
     for (const struct file_set_file *file = file_set->files;
          file != NULL && file < file_set->files + file_set->file_capacity; file++) {
@@ -170,48 +141,4 @@ status listing_of_table(struct table_group *group, uint64_t now_ms, struct usage
         .has_beyond = listing->file_set.has_beyond};
     keep_shares(group, tally, out);
     return OK;
-}
-
-/* --- the rest of a warehouse --- */
-
-struct rest_page {
-    struct listing_rest *rest;
-    const struct object_page *page;
-};
-
-static status count_rest(struct catalog_context *context, void *user)
-{
-    const struct rest_page *given = user;
-    struct listing_rest *rest = given->rest;
-    enum catalog_occupant occupant = CATALOG_NOBODY;
-    struct str folder = STR("");
-    uint64_t table = 0;
-    for (size_t i = 0; i < given->page->count; i++) {
-        const struct object_entry *entry = &given->page->entries[i];
-        struct str above = str_slice(entry->location, 0, (size_t)str_rfind(entry->location, '/'));
-        if (catalog_location_within(str_from_pos(above, rest->warehouse->location.size),
-                                    STR(MARKER_FOLDER)))
-            continue; /* the marker and the journal are small, and no orphans */
-        if (!str_eq(above, folder))
-            TRY(catalog_occupant_of(context, rest->warehouse, above, &occupant, &table));
-        folder = above;
-        rest->files++;
-        if (occupant != CATALOG_A_TABLE && occupant != CATALOG_A_PURGE)
-            rest->bytes.of[occupant == CATALOG_A_VIEW      ? HOLDER_METADATA
-                           : occupant == CATALOG_AN_EXPIRY ? HOLDER_DROPPED
-                                                           : HOLDER_ORPHANS][entry->tier] +=
-                entry->bytes;
-    }
-    return OK;
-}
-
-static status take_rest(void *user, const struct object_page *page, struct arena *arena)
-{
-    struct rest_page given = {user, page};
-    return meter_read(given.rest->host, arena, given.rest->diag, count_rest, &given);
-}
-
-status listing_of_rest(struct listing_rest *rest, struct str folder)
-{
-    return each_page(rest->host, rest->store, folder, take_rest, rest, rest->diag);
 }

@@ -3,24 +3,8 @@
 /*
  * table_group.h - a table, and all snapshots that hold files in its folders, as the state has them.
  */
-#include "io/object_store/object.h"
-#include "replica/node/node.h"
-#include "server/background/stores.h"
+#include "io/offload/work.h"
 #include "state/catalog/removal/holdings.h"
-
-/* What the thread that measures provides. */
-struct meter_host {
-    struct node *node;
-    struct stores *stores;
-    const struct catalog_options *options;
-    struct log *log;
-    bool (*go_on)(struct meter_host *self); /* false ends the work with CANCELLED */
-};
-status meter_go_on(struct meter_host *host, struct diag *diag);
-/* Calls `read` with the newest state, which is closed afterwards. So texts must be copied. */
-typedef status meter_reader(struct catalog_context *context, void *user);
-status meter_read(struct meter_host *host, struct arena *arena, struct diag *diag,
-                  meter_reader *reader, void *user);
 
 /* Why a snapshot keeps its files, the strongest reason first. */
 enum rank {
@@ -51,7 +35,7 @@ struct loose_file {
 };
 
 struct table_group {
-    struct meter_host *host;
+    struct offload_work *work; /* NULL until it is measured */
     const struct catalog_warehouse *warehouse;
     struct arena *arena; /* for all below */
     struct diag *diag;
@@ -74,10 +58,6 @@ struct table_group {
     uint64_t asked_table;
     char asked_text[1024];
 };
-/* The caller sets the members down to `diag`. Sets the others, but for `store`. With a name, the
- * snapshots that the table's rules would expire get RANK_EXPIRABLE, and orphans may be old. */
-status table_group_read(struct table_group *group, struct catalog_context *context, uint64_t id,
-                        const struct catalog_ident *name);
 static inline struct member *table_group_member(const struct table_group *group, size_t at)
 {
     return &BUF_ITEMS(group->members, struct member)[at];
@@ -88,7 +68,17 @@ enum place {
     PLACE_OUTSIDE, /* in no table's folder */
     PLACE_FOREIGN  /* another table counts the file */
 };
-/* Of a canonical file in the warehouse. No snapshot of the state may be open. */
+/* Of a canonical file in the warehouse. */
 status table_group_place(struct table_group *group, struct str file, enum place *out);
 /* Notes that the table itself has a file at that place, which table_group_place has just given. */
 void table_group_link(struct table_group *group, struct str file, enum place place);
+
+/* The question of the meters to the leader is a list of folders. The answer is a list of these. */
+struct folder_owner {
+    uint64_t occupant; /* enum catalog_occupant */
+    uint64_t table;
+    uint64_t table_bytes; /* so much of the folder's name already lies in a table */
+};
+/* `folders` has struct str. The result is in their arena. */
+status folder_owners_ask(struct offload_work *work, struct buf *folders,
+                         const struct folder_owner **out);

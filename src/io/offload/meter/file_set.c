@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * file_set.c - see file_set.h. It reads each manifest list once, and then each manifest once a
- * slice.
+ * file_set.c - collects the files of some snapshots. It reads each manifest list once, and then
+ * each manifest once for each slice.
  *
  * A file is known by 64 bits of its name's hash. Among 100 million files of one table, two have the
  * same once in 4,000 such tables.
  */
-#include "server/background/meter/file_set.h"
+#include "io/offload/meter/file_set.h"
 
 #include "base/hash.h"
 #include "io/removal/referenced_files.h"
@@ -228,7 +228,7 @@ static status tolerate(struct reading *reading, status result, const struct file
 static status read_file(struct reading *reading, struct str file, struct str *out)
 {
     struct table_group *group = reading->group;
-    TRY(meter_go_on(group->host, group->diag));
+    TRY(offload_use(group->work, file));
     arena_rewind(&reading->file, 4 << 20);
     return group->store->ops->read(group->store, file, FILE_BYTES_MAX, &reading->file, group->diag,
                                    out);
@@ -295,6 +295,7 @@ static status take_entry(void *context, const struct manifest_entry *entry)
     if (entry->status_of == MANIFEST_DELETED)
         return OK;
     struct str file = canonical(reading, entry->path);
+    reading->group->work->files_done++;
     /* A writer may claim any size. */
     uint64_t bytes =
         entry->size_bytes > 0 ? u64_min((uint64_t)entry->size_bytes, UINT64_C(1) << 43) : 0;
@@ -309,7 +310,10 @@ static status read_manifest(struct reading *reading, struct known *known)
     TRY(read_file(reading, known->location, &bytes));
     known->bytes = bytes.size;
     reading->holds = known->holds;
-    return manifest_each_path(&reading->file, bytes, take_entry, reading, reading->group->diag);
+    struct offload_work *work = reading->group->work;
+    uint64_t before = work->files_done;
+    TRY(manifest_each_path(&reading->file, bytes, take_entry, reading, work->diag));
+    return work->host->go_on(work, work->files_done - before, work->diag);
 }
 
 static status read_slice(struct reading *reading)

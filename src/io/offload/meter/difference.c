@@ -8,9 +8,9 @@
  *     the gap: a parent or child, or the end of a line that an earlier expiry has cut.
  * D3  New files are hot. What a holder loses is taken from its warmest class.
  */
-#include "server/background/meter/difference.h"
+#include "io/offload/meter/difference.h"
 
-#include "server/background/meter/file_set.h"
+#include "io/offload/meter/file_set.h"
 
 #include <stdlib.h>
 
@@ -287,10 +287,11 @@ static status follow_versions(struct follow *follow)
         if (!loose->is_version)
             continue;
         left--;
-        TRY(meter_go_on(group->host, group->diag));
-        if (is_ok(catalog_file_check(group->arena, group->warehouse, loose->location, "File", NULL,
-                                     &file)) &&
-            is_ok(group->store->ops->size(group->store, file, NULL, &bytes)))
+        if (!is_ok(catalog_file_check(group->arena, group->warehouse, loose->location, "File", NULL,
+                                      &file)))
+            continue;
+        TRY(offload_use(group->work, file));
+        if (is_ok(group->store->ops->size(group->store, file, NULL, &bytes)))
             change_holder(&follow->numbers->bytes, HOLDER_METADATA, 0, bytes);
     }
     change_holder(&follow->numbers->bytes, HOLDER_ORPHANS, 0, left * bytes);

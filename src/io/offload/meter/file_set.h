@@ -7,7 +7,7 @@
  * Memory is bounded. If the files do not fit, names are cut into slices by their hash, and the
  * manifests are read for each slice.
  */
-#include "server/background/meter/table_group.h"
+#include "io/offload/meter/table_group.h"
 #include "state/usage/meters.h"
 
 enum { BEFORE, AFTER };
