@@ -4,7 +4,7 @@ commit = vcs_tag(input: 'commit.c.in', output: 'commit.c', replace_string: '@COM
   fallback: 'unknown')
 cli_lib = static_library('cli', commit,
   'args.c', 'child_worker.c', 'cli_main.c', 'client.c', 'command.c', 'heap.c', 'help.c',
-  'inspect_metrics.c',
+  'inspect_metrics.c', 'long_request.c',
   'inspect.c', 'inspect_state.c', 'machine.c', 'print.c', 'readonly.c', 'row_kind.c', 'settings.c',
   'settings_load.c', 'settings_yaml.c', 'signals.c', 'programs.c', 'task.c', 'verb.c',
   'access/bearer.c', 'access/change.c', 'access/destination.c', 'access/login.c', 'access/moment.c',

@@ -6,6 +6,7 @@
  * follows Hudi. A Hive table is registered as an Iceberg table under its own name.
  */
 #include "cli/args.h"
+#include "cli/long_request.h"
 #include "cli/task.h"
 #include "cli/verb.h"
 #include "state/catalog/delta/delta.h"
@@ -108,7 +109,9 @@ int cli_table_adopt(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     remote_wait_long(&client.remote);
+    struct long_request *progress = long_request_begin(cli, &client.remote, &name);
     exit_code = adopt(&client, &name, &follows_hudi);
+    long_request_end(progress);
     client_close(&client);
     if (exit_code == CLI_OK && follows_hudi && !cli->dry_run)
         exit_code = table_task_run(cli, &of_hudi, &made);
@@ -126,7 +129,9 @@ int cli_table_release(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     remote_wait_long(&client.remote);
+    struct long_request *progress = long_request_begin(cli, &client.remote, &name);
     exit_code = set_writers(&client, &name, "path");
+    long_request_end(progress);
     client_close(&client);
     return exit_code == CLI_OK ? print_done(cli, "released table", cli->args->words[0]) : exit_code;
 }

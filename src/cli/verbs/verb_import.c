@@ -8,6 +8,7 @@
 #include "cli/client.h"
 #include "cli/etcd/import_etcd.h"
 #include "cli/import/import.h"
+#include "cli/long_request.h"
 
 static status open_source(struct cli *cli, struct diag *diag, struct remote *out)
 {
@@ -61,7 +62,9 @@ int cli_import(struct cli *cli)
         run.source = source.http == NULL ? NULL : &source;
         run.hive = args_get(cli->args, "from-hive");
         run.target = &target;
+        struct long_request *progress = long_request_begin(cli, &target, NULL);
         result = import_execute(&run, &diag);
+        long_request_end(progress);
     }
     remote_close(&source);
     remote_close(&target);

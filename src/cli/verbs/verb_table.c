@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "cli/args.h"
 #include "cli/import/import.h"
+#include "cli/long_request.h"
 #include "cli/verb.h"
 
 #include <inttypes.h>
@@ -356,8 +357,12 @@ static int change_properties(struct cli *cli, struct client *client, const struc
         return print_status(cli, built, &diag, NULL);
     if (memmem(body.data, body.size, "\"delta-log.", 11) != NULL)
         remote_wait_long(&client->remote);
-    return verb_send(client, "POST", client_object_path(client, name, "tables"), buf_view(&body),
-                     name, "tables", set ? "set properties of" : "removed properties of");
+    struct long_request *progress = long_request_begin(cli, &client->remote, name);
+    int exit_code =
+        verb_send(client, "POST", client_object_path(client, name, "tables"), buf_view(&body), name,
+                  "tables", set ? "set properties of" : "removed properties of");
+    long_request_end(progress);
+    return exit_code;
 }
 
 int cli_table_properties(struct cli *cli)
@@ -437,11 +442,13 @@ int cli_table_register(struct cli *cli)
                                    STR_ARG(client_namespace_path(&client, &name, name.count - 1)));
     if (import_is_of_log(str_from(cli->args->words[1])))
         remote_wait_long(&client.remote);
+    struct long_request *progress = long_request_begin(cli, &client.remote, &name);
     if (cli->dry_run)
         exit_code = look_before_register(&client, &name);
     if (exit_code == CLI_OK)
         exit_code =
             verb_send(&client, "POST", path, buf_view(&body), &name, NULL, "registered table");
+    long_request_end(progress);
     client_close(&client);
     return exit_code;
 }
