@@ -88,6 +88,7 @@ static status run(struct offload_work *work, status (*act)(struct job *job))
     TRY_OUT(result, act(&job));
     /* The work may have taken a read that was stopped for a missing file. */
     TRY_OUT(result, work->host->go_on(work, 0, work->diag));
+    TRY_OUT(result, work->host->confirm(work, work->diag)); /* else its files would be orphans */
     if (all->count > 0)
         TRY_OUT(result,
                 TEXT_COPY(work->arena, work->written, all->names[all->count - 1], work->diag));
@@ -126,10 +127,9 @@ static status import_part(struct job *job)
     for (size_t i = 0; i < job->files.all.count; i++)
         buf_text(&done, job->files.all.names[i]);
     TRY(buf_finish(&done, "the result of a part", work->diag));
-    TRY(foreign_put(job->store,
-                    arena_printf(work->arena, "%.*s" FOREIGN_PART_DONE, STR_ARG(job->plan.part)),
-                    buf_view(&done), work->diag));
-    return work->host->confirm(work, work->diag);
+    return foreign_put(job->store,
+                       arena_printf(work->arena, "%.*s" FOREIGN_PART_DONE, STR_ARG(job->plan.part)),
+                       buf_view(&done), work->diag);
 }
 
 status offload_import_part(struct offload_work *work)

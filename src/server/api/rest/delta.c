@@ -44,7 +44,8 @@ static status explain(struct work *work, status result, const char *before)
 
     if (is_ok(result))
         return OK;
-    if (class_ == CLASS_DENIED || result.code == STATUS_COMMIT_FAILED)
+    if (class_ == CLASS_DENIED || result.code == STATUS_COMMIT_FAILED ||
+        result.code == STATUS_NOT_LEADER)
         return diag_fail(diag, result.code, __FILE__, __LINE__, "%s", why);
     if (class_ == CLASS_INVALID || class_ == CLASS_NOT_FOUND || class_ == CLASS_CONFLICT)
         return FAIL(diag, ILLEGAL_ARGUMENT, "%s: %s", before, why);

@@ -407,6 +407,14 @@ static bool waits_for_release(struct api_call *call)
     return event_waits_add(call->api->held, &call->news, HELD_MS_MAX);
 }
 
+/* The next leader knows whether a Delta commit has happened. */
+static bool is_for_leader(const struct api_call *call)
+{
+    return forward_may(call->exchange) && (call->door == NULL || call->door->ended == NULL) &&
+           (call->result.code == STATUS_NOT_LEADER ||
+            (call->result.code == STATUS_COMMIT_UNKNOWN && call->delta.has_commit));
+}
+
 static void write_after_reading(struct api_call *call)
 {
     if (is_ok(call->result)) {
@@ -414,7 +422,10 @@ static void write_after_reading(struct api_call *call)
         return;
     }
     (void)rebase_takes(call); /* frees its slot if the call was tried again */
-    finish_later(call);
+    if (is_for_leader(call))
+        http_exchange_post(call->exchange, send_to_leader);
+    else
+        finish_later(call);
 }
 
 static bool reads_appends(struct api_call *call)
@@ -442,14 +453,6 @@ static bool screens_files(struct api_call *call)
     diag_reset(&call->diag);
     run_on_pool(call, JOB_WAITS_FOR_FILES, call__screen, write_after_reading);
     return true;
-}
-
-/* The next leader knows whether a Delta commit has happened. */
-static bool is_for_leader(const struct api_call *call)
-{
-    return forward_may(call->exchange) && (call->door == NULL || call->door->ended == NULL) &&
-           (call->result.code == STATUS_NOT_LEADER ||
-            (call->result.code == STATUS_COMMIT_UNKNOWN && call->delta.has_commit));
 }
 
 static void write_done(struct node_task *self, status result, struct kv_snapshot *snapshot)
