@@ -101,6 +101,7 @@ static status add_action(void *context, const struct delta_action *action, struc
             ? !delta_remove_is_young(store, checkpoint->state, action->body)
             : action->kind == DELTA_DOMAIN && is_removed)
         return OK;
+    ASSERT((size_t)action->kind < checkpoint->columns.root.child_count);
     buf_init(&text, action->arena, DELTA_ACTION_BYTES_MAX);
     buf_printf(&text, "{\"%s\":", delta_kind_name(action->kind));
     write_known(&checkpoint->columns.root.children[action->kind], action->body, &text);
@@ -173,6 +174,7 @@ status delta_checkpoint_write(struct foreign_store *store, const struct delta_se
     const struct delta_reading reading = {
         store, (1U << DELTA_SIDECAR) - 1, true, NULL, add_action, &checkpoint};
     struct rows_options options = {.file_bytes = UINT64_MAX / 2, .allocator = store->allocator};
+    ASSERT(segment->version > segment->checkpoint.version && state->protocol != NULL);
     TRY(describe(&checkpoint, arena, diag, &options.metadata));
     TRY(rows_create(&options, diag, &checkpoint.batch));
     status result = delta_replay(segment, &reading, diag);

@@ -31,6 +31,7 @@ static status add_checkpoint(struct lister *lister, int64_t version, uint64_t of
 {
     struct delta_listing *listing = lister->listing;
     size_t count = 0;
+    ASSERT(of > 0 && version == lister->parts_version);
     for (size_t i = 0; i < lister->part_count; i++)
         count += lister->parts[i].of == of;
     if (count != of || (listing->checkpoint_count > 0 &&
@@ -151,6 +152,7 @@ status delta_log_newest(struct foreign_store *store, int64_t known, struct arena
         known += exists ? step : 0;
         step = exists ? step * 2 : step / 2;
     }
+    ASSERT(known >= -1);
     *out = known;
     return OK;
 }
@@ -163,6 +165,7 @@ struct delta_segment delta_segment_in(const struct delta_listing *listing, int64
     for (size_t i = 0; i < listing->checkpoint_count && listing->checkpoints[i].version <= version;
          i++)
         segment.checkpoint = listing->checkpoints[i];
+    ASSERT((segment.checkpoint.version >= 0) == (segment.checkpoint.file_count > 0));
     return segment;
 }
 
@@ -274,6 +277,8 @@ status delta_replay(const struct delta_segment *segment, const struct delta_read
     struct delta_reading all = *reading;
     struct arena arena;
     status result = OK;
+    ASSERT(reading->take != NULL && reading->kinds != 0);
+    ASSERT(segment->staged != NULL || segment->staged_count == 0);
     all.wants = reading->wants == NULL ? NULL : wants;
     all.take = take_if_newest;
     all.context = &replay;

@@ -47,6 +47,7 @@ static status flush(struct tidy *tidy, struct diag *diag)
 
 static status let_go(struct tidy *tidy, struct str name, struct diag *diag)
 {
+    ASSERT(tidy->count < AT_ONCE && str_starts(tidy->folder, tidy->store->location));
     TRY(TEXT_PRINTF(&tidy->names, tidy->batch[tidy->count], diag, "%.*s/%.*s",
                     STR_ARG(tidy->folder), STR_ARG(name)));
     return ++tidy->count == AT_ONCE ? flush(tidy, diag) : OK;
@@ -55,6 +56,8 @@ static status let_go(struct tidy *tidy, struct str name, struct diag *diag)
 static status sweep(struct tidy *tidy, const char *below, foreign_take_entry *take,
                     struct diag *diag)
 {
+    ASSERT(tidy->count == 0);
+    ASSERT(tidy->before_ms <= tidy->store->now_ms - HOUR_MS);
     TRY(TEXT_PRINTF(tidy->arena, tidy->folder, diag, "%.*s%s", STR_ARG(tidy->store->location),
                     below));
     TRY(tidy->store->list(tidy->store, tidy->folder, take, tidy, diag));

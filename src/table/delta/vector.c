@@ -75,6 +75,7 @@ static status read_inline(struct str text, size_t size, struct diag *diag, struc
     uint8_t *bytes = arena_alloc(out->arena, text.size + 1);
     if (bytes == NULL)
         return NO_MEMORY(diag);
+    ASSERT(size >= MAGIC_BYTES);
     if (!read_z85(text, bytes) || size > text.size / WORD_DIGITS * 4 ||
         memcmp(bytes, "\xD1\xD3\x39\x64", MAGIC_BYTES) != 0)
         return refuse(diag, "its inline text is not valid");
@@ -88,6 +89,7 @@ static status read_stored(struct foreign_store *store, struct str key, int64_t o
     struct str blob;
     if (location.data == NULL)
         return NO_MEMORY(diag);
+    ASSERT(key.size > 0 && size <= DELTA_VECTOR_BYTES_MAX);
     if (offset < 0 || offset > INT32_MAX || !foreign_key_is_inside(key))
         return refuse(diag, "it lies outside its file, or outside the table's folder");
     status read = store->read_range(store, location, (uint64_t)offset, size + FRAME_BYTES,
@@ -133,6 +135,7 @@ status delta_vectors_add(struct delta_vectors *vectors, const struct positions *
     }
     size_t offset = vectors->file.size;
     TRY(positions_write_blob(rows, &vectors->file, diag));
+    ASSERT(vectors->file.size >= offset + FRAME_BYTES + MAGIC_BYTES);
     buf_str(out, STR("{\"storageType\":\"u\",\"pathOrInlineDv\":\"" DELTA_VECTORS));
     write_z85(out, vectors->name);
     buf_printf(out, "\",\"offset\":%zu,\"sizeInBytes\":%zu,\"cardinality\":%" PRIu64 "}", offset,

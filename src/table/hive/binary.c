@@ -11,6 +11,7 @@ static uint64_t big_endian(const char *data, size_t size)
 {
     uint64_t number = 0;
 
+    ASSERT(size <= sizeof(number));
     for (size_t i = 0; i < size; i++)
         number = number << 8 | (uint8_t)data[i];
     return number;
@@ -67,6 +68,7 @@ static enum hive_progress pass_value(struct hive_scan *scan, struct str rest)
 /* Finds the type of the container's next value, or its end. False: more bytes are needed. */
 static bool step(struct hive_scan *scan, struct str rest)
 {
+    ASSERT(scan->depth > 0 && scan->depth <= HIVE_DEPTH_MAX);
     uint32_t *left = &scan->open[scan->depth - 1].left;
     const uint8_t *types = scan->open[scan->depth - 1].types;
 
@@ -86,6 +88,7 @@ static bool step(struct hive_scan *scan, struct str rest)
 static enum hive_progress walk(struct hive_scan *scan, struct str bytes)
 {
     while (scan->next != 0 || scan->depth > 0) {
+        ASSERT(scan->at <= bytes.size);
         struct str rest = {bytes.data + scan->at, bytes.size - scan->at};
         if (scan->next == 0) {
             if (!step(scan, rest))

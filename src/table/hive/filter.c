@@ -315,6 +315,7 @@ static status parse_group(struct parser *parser, unsigned test, struct hive_clau
                            : parse_clause(parser, &group->parts));
     while (eat(parser, test == ONE_OF ? "or" : "and"));
     parser->nesting--;
+    ASSERT(group->parts != NULL);
     if (group->parts->next == NULL) {
         *list = group->parts;
         group->parts->next = group->next;
@@ -379,6 +380,7 @@ static bool holds(struct hive_filter *filter, const struct hive_clause *clause, 
 {
     int64_t number = 0;
 
+    ASSERT(clause->test < ALL_OF && clause->key < filter->key_count);
     if (value.data == NULL)
         return false;
     if (clause->test == LIKE) {

@@ -65,6 +65,7 @@ static void compare(struct follower *self, struct str state)
         if (!self->has[i] && (self->next == NULL || str_cmp(commit->end, self->next->end) < 0))
             self->next = commit;
     }
+    ASSERT((self->next == NULL) == (self->missing_count == 0));
 }
 
 static status write_state(const struct follower *self, struct str *out)
@@ -255,6 +256,8 @@ static status take_next(struct follower *self)
     bool is_new = false;
     status result = OK;
 
+    ASSERT(!self->is_lost && self->missing_count > 0);
+    ASSERT(!self->has[self->next - self->timeline.commits]);
     draft->source.value = commit.instant;
     TRY(hudi_commit_read(draft->store, &self->timeline, self->next, draft->arena, draft->diag,
                          &json));

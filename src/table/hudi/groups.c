@@ -126,7 +126,8 @@ static status note_file(struct hudi_visitor *visitor, const struct hudi_file *fi
     struct str key = arena_copy(reading->arena, file->key);
     if (key.data == NULL)
         return NO_MEMORY(visitor->diag);
-    (void)hudi_file_parse(key, &group->base);
+    bool is_hudis = hudi_file_parse(key, &group->base);
+    ASSERT(is_hudis && !group->base.is_log);
     group->size_bytes = size_bytes;
     group->is_twice = false;
     return OK;
@@ -166,6 +167,7 @@ static status note_log(struct reading *reading, const struct hudi_file *log, str
     struct str end = commit != NULL ? commit->end : log->instant;
     struct hudi_group *group;
 
+    ASSERT(log->is_log);
     if (commit == NULL && timeline->version > 6 && !hudi_is_archived(timeline, log->instant))
         return OK;
     TRY(id_set_add(&reading->groups->all, log->group, diag, (void *)&group, NULL));

@@ -22,3 +22,5 @@ test('vend', executable('api_vend_test', 'vend_test.c', '../object_store/fake_ht
     include_directories: include_directories('../object_store'),
     dependencies: [api_dep, threads_dep, cmocka_dep]),
   suite: 'unit/api')
+test('unity', executable('api_unity_test', 'unity_test.c', dependencies: [api_dep, cmocka_dep]),
+  suite: 'unit/api')

@@ -1,3 +1,6 @@
 test('formats', executable('foreign_formats_test', 'formats_test.c',
     dependencies: [memory_store_dep, hive_dep, cmocka_dep]),
   suite: 'unit/foreign')
+test('foreign_names', executable('foreign_names_test', 'names_test.c',
+    dependencies: [hive_dep, cmocka_dep]),
+  suite: 'unit/foreign')

@@ -219,6 +219,7 @@ static status follow_commits(struct follow *follow)
     struct table_group *group = follow->group;
     struct file_set *file_set;
     struct buf sources;
+    ASSERT(follow->first_new <= group->own_count && !group->has_shared_tables);
     if (follow->first_new == group->own_count)
         return OK;
     buf_init(&sources, group->arena, SIZE_MAX);
@@ -249,6 +250,7 @@ static status follow_expiries(struct follow *follow, uint64_t *out_deleted)
     struct link *links;
     size_t count;
     bool any = false;
+    ASSERT(BUF_COUNT(group->expiries, uint64_t) <= USAGE_EXPIRIES_MAX);
     TRY(make_links(group, &links, &count));
     for (size_t i = 0; i < count; i++)
         any |= links[i].goes = has_just_expired(follow, links[i].member);
@@ -279,6 +281,7 @@ static status follow_versions(struct follow *follow)
     struct table_group *group = follow->group;
     uint64_t left = group->table.version - follow->numbers->version;
     uint64_t bytes = 0;
+    ASSERT(group->table.version >= follow->numbers->version);
     if (group->table.deletes_old_metadata)
         return OK;
     for (size_t i = BUF_COUNT(group->loose, struct loose_file); i-- > 0 && left > 0;) {

@@ -319,6 +319,7 @@ static status read_manifest(struct reading *reading, struct known *known)
 static status read_slice(struct reading *reading)
 {
     struct file_set *file_set = reading->file_set;
+    ASSERT(file_set->slice < file_set->slice_count && !file_set->is_full);
     file_set->file_count = 0;
     if (file_set->files != NULL)
         memset(file_set->files, 0, file_set->file_capacity * sizeof(*file_set->files));

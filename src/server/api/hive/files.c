@@ -132,6 +132,8 @@ static status copy_and_submit(struct hive_call *self, const struct catalog_reque
     struct hive_walk copied = {
         .work = {.source = old->folder, .weight = seen.file_count * OFFLOAD_REQUEST_WEIGHT}};
 
+    ASSERT(str_eq(self->hive.copies->source, old->folder));
+    ASSERT(!catalog_hive_overlap(self->hive.copies->folder, old->folder));
     TRY(hive__walk(self, self->hive.copies->folder, &copied));
     TRY(look_at_source(self, old, &seen));
     if (seen.fingerprint != copied.found.fingerprint || seen.file_count != copied.found.copies)

@@ -125,6 +125,7 @@ void hive__pause(struct hive_call *self)
 
 status hive__resume(struct hive_call *self, status result)
 {
+    ASSERT(self->snapshot == NULL);
     status opened =
         node_read(self->call.api->node, is_ok(result) ? self->diag : NULL, &self->snapshot);
 

@@ -66,6 +66,7 @@ status stagings_add(struct stagings *stagings, const struct staging *staging, st
     *copy = *staging;
     move_texts(copy, (char *)(copy + 1));
     pthread_mutex_lock(&stagings->lock);
+    ASSERT(stagings->next < STAGINGS_MAX);
     mem_free(stagings->ring[stagings->next]);
     stagings->ring[stagings->next] = copy;
     stagings->next = (stagings->next + 1) % STAGINGS_MAX;

@@ -15,6 +15,7 @@ struct json_writer *unity__begin(struct unity_call *self)
 
 status unity__send(struct unity_call *self)
 {
+    ASSERT(self->w.depth == 0);
     return json_parse_buf(&self->text, &self->call.diag, &self->call.request.body);
 }
 
@@ -22,6 +23,7 @@ status unity__answer(struct unity_call *self)
 {
     struct catalog_response *response = &self->call.response;
 
+    ASSERT(self->w.depth == 0);
     response->http = 200;
     response->body = CATALOG_BODY_JSON;
     response->json = buf_view(&self->text);
@@ -33,6 +35,7 @@ struct catalog_context unity__context(struct unity_call *self)
 {
     struct api_call *call = &self->call;
 
+    ASSERT(call->snapshot != NULL);
     return (struct catalog_context){.view = &call->snapshot->reader,
                                     .arena = call->exchange->arena,
                                     .options = call->api->options,

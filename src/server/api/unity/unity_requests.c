@@ -158,6 +158,7 @@ status unity__parse_commit(struct unity_call *self)
             changes = action.size > 0 ? action : STR("an update");
     }
     if (call->delta.has_commit) {
+        ASSERT(call->delta.commit.version >= 1 && call->delta.uuid.size > 0);
         jw_raw(unity__begin(self), STR("{\"requirements\":[],\"updates\":[]}"));
         return unity__send(self);
     }

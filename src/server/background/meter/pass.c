@@ -239,6 +239,7 @@ static status measure(struct visit *visit)
     struct usage_meter *meter = &visit->result.meter;
     struct measurement made = {MEASURE_BY_DIFFERENCE, .numbers = meter->numbers};
     const struct catalog_ident *name = visit->name.size > 0 ? &visit->named->ident : NULL;
+    ASSERT(visit->is_due && group->table.id == visit->result.resource.id);
     if (!visit->must_list)
         TRY(meter_measure(pass->host, group, name, &made));
     bool follows = made.follows;
@@ -442,6 +443,7 @@ static status visit_all(struct pass *pass, meter_reader *read_page)
         arena_rewind(&pass->page, 1 << 20);
         buf_init(&pass->results, &pass->page, SIZE_MAX);
         TRY(meter_read(pass->host, &pass->page, pass->diag, read_page, pass));
+        ASSERT(pass->count <= AT_ONCE);
         status visited = OK;
         for (size_t i = 0; i < pass->count && is_ok(visited); i++)
             if (pass->named[i].id != 0 &&

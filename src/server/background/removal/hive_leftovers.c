@@ -320,6 +320,7 @@ static status finish_batch(struct batch *batch)
     bool has_partitions = false, has_rows = false;
 
     for (size_t i = 0; i < batch->count; i++) {
+        ASSERT(batch->all[i].table == batch->all[0].table);
         has_partitions |= !is_of_dropped_table(&batch->all[i]);
         has_rows |= batch->all[i].is_stored;
     }

@@ -49,6 +49,7 @@ static status describe_log(struct table_edit *edit, struct catalog_delta_step *s
     struct catalog_context *context = edit->context;
     struct catalog_delta_log log;
 
+    ASSERT(step->is_wanted && !step->is_ready);
     step->table = edit->creating ? 0 : edit->id;
     step->request.state.version = -1;
     if (edit->creating)
@@ -102,6 +103,7 @@ static status check_version(struct table_edit *edit, bool *out_had_happened)
     struct str name = str_cut(edit->place->dotted, 200);
     int64_t next = edit->base.delta_versions;
 
+    ASSERT(work->has_commit && !edit->creating);
     work->is_other_table = !str_eq_nocase(work->uuid, edit->base.uuid);
     if (work->is_other_table && work->commit.version == 0)
         return FAIL(diag, ALREADY_EXISTS, "Table already exists: %.*s", STR_ARG(name));
@@ -371,6 +373,7 @@ status delta__finish(struct table_edit *edit, struct catalog_response *response)
     }
     if (edit->delta == NULL || edit->delta->step == NULL)
         return OK;
+    ASSERT(edit->delta->step->is_ready);
     const struct delta_prepared *prepared = &edit->delta->step->prepared;
     if (prepared->name.size == 0)
         return OK;

@@ -90,6 +90,7 @@ static status check_release(struct delta_job *job)
     const struct delta_request *request = job->request;
     int64_t written = request->state.version;
     struct delta_listing listing;
+    ASSERT(written >= 0 && request->to == DELTA_BY_PATH);
     for (size_t i = 0; i < request->staged_count; i++)
         written = i64_min(written, request->staged[i].version - 1);
     TRY(list_with_checkpoint(job, &listing));
@@ -125,6 +126,7 @@ static status check_adoption(struct delta_job *job, const struct delta_state *ne
     const struct delta_state *known = &job->request->state;
     struct delta_listing listing;
     bool is_replaced = false;
+    ASSERT(job->request->from == DELTA_BY_PATH);
     TRY(delta_check_not_behind(known, newest, job->diag));
     if (newest->version != known->version || known->must_rebuild)
         return FAIL(job->diag, COMMIT_FAILED,
@@ -311,6 +313,8 @@ static status write_commit(struct delta_job *job, struct delta_prepared *out)
         TRY(check_end(job));
     TRY(delta__write_definition(job, &before));
     TRY(keep_former(job));
+    ASSERT(job->state.version == before.version + 1 &&
+           job->state.timestamp_ms > before.timestamp_ms);
     *out = (struct delta_prepared){.state = job->state, .name = STR("")};
     TRY(write_updates(job, &before, &out->updates));
     if (job->request->from == DELTA_BY_PATH)

@@ -105,6 +105,9 @@ static const char *operation_of(const struct commit *commit)
 static status make_snapshot(struct commit *commit)
 {
     status result = OK;
+    ASSERT(!commit->is_unclear);
+    ASSERT(commit->added_count + commit->changes.removed_count ==
+           commit->changes.paths.count + commit->revised_count);
     TRY_OUT(result, delta_snapshot_init(&commit->snapshot, commit->draft));
     TRY_OUT(result, foreign_carry_old_files(&commit->snapshot, &commit->changes));
     if (commit->changes.needs_rebuild)

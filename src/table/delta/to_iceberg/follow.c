@@ -277,6 +277,7 @@ static status take_history(struct delta_draft *draft, const struct delta_listing
                            int32_t format_version, int64_t first, int64_t now_ms,
                            int64_t *out_failed)
 {
+    ASSERT(first >= 0 && first <= listing->newest);
     *out_failed = first;
     /* Each version gets a later time than the one before, and none a time in the future. */
     draft->base.store->now_ms = now_ms - (listing->newest - first);
