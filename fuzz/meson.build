@@ -45,6 +45,7 @@ if is_variable('catalog_fixture_dep') # the tests are built
     'delta': [memory_store_dep],
     'hive': [hive_dep],
     'hudi': [memory_store_dep, hudi_dep],
+    'offload': [memory_store_dep, offload_dep],
     'streams': [command_dep, jobs_fixture_dep],
     'table_metadata': [catalog_fixture_dep],
   }

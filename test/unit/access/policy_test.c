@@ -322,6 +322,29 @@ static void session_names(void **state)
     assert_true(str_is(access_partition_of(STR("arn:*:iam::1:role/x")), "aws"));
 }
 
+static void keys_for_listings_open_no_file(void **state)
+{
+    struct fixture *f = *state;
+    struct str policy;
+    assert_true(is_ok(write(f, STR("w"), ACCESS_LIST, &policy)));
+    assert_true(lists(f, policy, STR("w"), "/t/") && !lists(f, policy, STR("w"), "2/"));
+    assert_false(reads(f, policy, STR("w"), "/a") || writes(f, policy, STR("w"), "/a"));
+    assert_true(is_ok(write(f, STR(""), ACCESS_LIST, &policy)));
+    assert_true(lists(f, policy, STR(""), "") && !reads(f, policy, STR("w"), "/a"));
+}
+
+static void keys_for_a_copy_only_read_its_source(void **state)
+{
+    struct fixture *f = *state;
+    const struct access_scope scope = {STR("aws"), STR("lake"),  STR("new"),
+                                       STR(""),    ACCESS_WRITE, STR("old")};
+    struct str policy;
+    assert_true(is_ok(access_policy_write(&scope, &f->arena, &f->diag, &policy)));
+    assert_true(reads(f, policy, STR("old"), "/a") && lists(f, policy, STR("old"), "/"));
+    assert_true(writes(f, policy, STR("new"), "/a"));
+    assert_false(writes(f, policy, STR("old"), "/a") || reads(f, policy, STR("old"), "er/a"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -332,6 +355,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(hostile_names, setup, teardown),
         cmocka_unit_test_setup_teardown(places_that_are_none, setup, teardown),
         cmocka_unit_test_setup_teardown(what_does_not_fit_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(keys_for_listings_open_no_file, setup, teardown),
+        cmocka_unit_test_setup_teardown(keys_for_a_copy_only_read_its_source, setup, teardown),
         cmocka_unit_test_setup_teardown(session_names, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
