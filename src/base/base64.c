@@ -56,7 +56,7 @@ status base64_decode(struct arena *arena, struct str text, struct diag *diag, st
     size_t size = 0;
     uint32_t bits = 0;
     if (bytes == NULL)
-        return FAIL(diag, NOMEM, "could not decode base64: no memory");
+        return NO_MEMORY(diag);
     if (text.size % 4 == 1)
         return FAIL(diag, INVALID, "a base64 text is cut short");
     for (size_t i = 0; i < text.size; i++) {

@@ -47,7 +47,7 @@ status gzip_inflate(struct str compressed, size_t size_max, struct arena *arena,
     zlib.next_in = (unsigned char *)(uintptr_t)compressed.data; /* zlib only reads */
     zlib.avail_in = (uInt)compressed.size;
     if (inflateInit2(&zlib, GZIP_WINDOW_BITS) != Z_OK)
-        return FAIL(diag, NOMEM, "could not start decompressing: no memory");
+        return NO_MEMORY(diag);
     status result = inflate_all(&zlib, &text, diag);
     (void)inflateEnd(&zlib);
     TRY(result);

@@ -270,7 +270,7 @@ status zone_read(struct str file, struct arena *arena, struct diag *diag, const 
     int64_t *at_s = ARENA_ARRAY(arena, int64_t, header.changes + 1);
     int32_t *offset_s = ARENA_ARRAY(arena, int32_t, header.changes + 1);
     if (zone == NULL || at_s == NULL || offset_s == NULL)
-        return FAIL(diag, NOMEM, "could not read a time zone: no memory");
+        return NO_MEMORY(diag);
     *zone = (struct zone){.at_s = at_s, .offset_s = offset_s};
     if (!read_table(&in, &header, zone) || cursor_u8(&in) != '\n')
         return FAIL(diag, CORRUPT, "the changes of a time zone cannot be read");

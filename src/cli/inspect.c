@@ -29,7 +29,7 @@ static status read_identity(struct inspect *inspect, struct diag *diag)
     char *text = arena_alloc(cli->arena, IDENTITY_MAX);
     struct str path = arena_printf(cli->arena, "%s/node.json", inspect->data);
     if (text == NULL || path.data == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     TRY(inspect->env->ops->file_open(inspect->env, path.data, 0, diag, &file));
     status result =
         inspect->env->ops->file_read(inspect->env, file, 0, text, IDENTITY_MAX, diag, &size);

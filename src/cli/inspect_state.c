@@ -202,7 +202,7 @@ static status show(struct inspect *inspect, struct kv_store *store, struct diag 
     struct kv_snapshot *snapshot = NULL;
     struct counts *counts = ARENA_NEW(cli->arena, struct counts);
     if (counts == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     TRY(kv_store_snapshot(store, diag, &snapshot));
     status result = table == NULL ? count_all(cli, &snapshot->reader, counts, diag)
                                   : dump_table(cli, &snapshot->reader, table, diag);

@@ -62,7 +62,7 @@ static status apply(struct reader *reader, size_t row, const yaml_node_t *at, st
     struct str copy = arena_copy(reader->arena, text);
     (void)at;
     if (copy.data == NULL)
-        return FAIL(diag, NOMEM, "no memory for the settings");
+        return NO_MEMORY(diag);
     if (reader->skip[row])
         return OK;
     return settings_apply(reader->settings, reader->arena, row, copy.data, origin, diag);
@@ -219,7 +219,7 @@ status settings_read_yaml(struct settings *settings, struct arena *arena, const 
                     strerrordesc_np(errno));
     if (yaml_parser_initialize(&parser) == 0) {
         (void)fclose(file);
-        return FAIL(diag, NOMEM, "no memory for the settings file");
+        return NO_MEMORY(diag);
     }
     yaml_parser_set_input_file(&parser, file);
     status result;

@@ -223,7 +223,7 @@ status remote_advise_for_gpu(struct env *env, struct remote *remote,
                                .requests = REQUESTS};
     struct advice *advice = ARENA_NEW(arena, struct advice);
     if (advice == NULL)
-        return FAIL(diag, NOMEM, "no memory for an advice");
+        return NO_MEMORY(diag);
     advice->job = (struct compact_job){
         .task = &task, .table = {.warehouse = question->warehouse, .name = question->name}};
     status result = read_sample(advice, diag);

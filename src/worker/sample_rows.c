@@ -24,7 +24,7 @@ static status show_file(struct compact_job *job, size_t index, struct str schema
     struct str folder = compact_scratch(job, "rows", arena);
     struct compact_made made;
     if (folder.data == NULL)
-        return FAIL(diag, NOMEM, "no memory to read a file");
+        return NO_MEMORY(diag);
     TRY(env->ops->mkdir(env, folder.data, diag));
     TRY(compact_made_init(job, &group, arena, diag, &made));
     TRY(compact_bring(job, &made, folder.data, arena, diag, &read));
@@ -69,7 +69,7 @@ static status leave_out(struct buf *schema, struct diag *diag, struct json_write
     TRY(json_parse_document(arena, buf_view(schema), diag, &whole));
     struct str *names = ARENA_ARRAY(arena, struct str, json_size(json_get(whole, "fields")) + 1);
     if (names == NULL)
-        return FAIL(diag, NOMEM, "no memory for the columns of a table");
+        return NO_MEMORY(diag);
     buf_init(schema, arena, SIZE_MAX);
     buf_str(schema, STR("{\"type\":\"struct\",\"fields\":["));
     jw_put_array(w, "left-out");

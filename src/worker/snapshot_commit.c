@@ -55,7 +55,7 @@ status remote_snapshot_store(const struct remote_table *table, const struct snap
     struct str *locations = ARENA_ARRAY(arena, struct str, made->file_count);
     struct writing writing = {store, made, locations};
     if (locations == NULL)
-        return FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < made->file_count; i++)
         TRY(remote_table_file(table, arena, made->files[i].location, diag, &locations[i]));
     TRY(parallel_run(threads, made->file_count, write_file, &writing, diag));

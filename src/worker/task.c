@@ -101,7 +101,7 @@ status worker_task_checkpoint(struct worker_task *task, struct str json, struct 
     struct str body = arena_printf(&arena, "{\"fence\":%" PRIu64 ",\"checkpoint\":%.*s}",
                                    task->fence.fence, STR_ARG(json));
     status result = path.data == NULL || body.data == NULL
-                        ? FAIL(&why, NOMEM, "no memory")
+                        ? NO_MEMORY(&why)
                         : remote_manage(task->remote, "POST", path, body, &arena, &why, &reply);
     arena_deinit(&arena);
     task->checkpoint_ns = worker__now_ns(task->worker);

@@ -152,7 +152,7 @@ status bearer_choose(struct cli *cli, struct remote_options *options, struct dia
     const char *text = explicit_token(cli);
     struct source *source = ARENA_NEW(cli->arena, struct source);
     if (source == NULL)
-        return FAIL(diag, NOMEM, "could not read the token: memory is exhausted");
+        return NO_MEMORY(diag);
     *source = (struct source){{newest_token}, cli->env, text, profile};
     if (text != NULL) {
         if (cli->token == NULL)

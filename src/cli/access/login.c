@@ -39,7 +39,7 @@ static status put(void *context, struct profiles *profiles, struct diag *diag)
     if (profile->name == NULL)
         profile->name = new_name(profiles, profile->uri);
     if (profile->name == NULL)
-        return FAIL(diag, NOMEM, "could not store the profile: memory is exhausted");
+        return NO_MEMORY(diag);
     struct profile *place = profiles_find(profiles, profile->name);
     *(place != NULL ? place : &profiles->all[profiles->count++]) = *profile;
     profiles->current = profile->name;

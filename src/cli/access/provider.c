@@ -171,7 +171,7 @@ static status discover(struct provider *provider, const char *issuer, const char
     struct str url = arena_printf(provider->arena, "%s%s.well-known/openid-configuration", issuer,
                                   str_ends(str_from(issuer), STR("/")) ? "" : "/");
     if (url.data == NULL)
-        return FAIL(diag, NOMEM, "could not log in: memory is exhausted");
+        return NO_MEMORY(diag);
     TRY(ask(provider, url.data, NULL, diag));
     if (provider->http != 200 ||
         !destination_is_same(text_of(provider, provider->answer, "issuer"), named))

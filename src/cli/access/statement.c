@@ -178,7 +178,7 @@ status statement_read(struct arena *arena, const struct json *object, struct dia
                                   .subject = json_text(object, "subject"),
                                   .on = on};
     if (on == NULL)
-        return FAIL(diag, NOMEM, "could not read the grants: memory is exhausted");
+        return NO_MEMORY(diag);
     TRY(scope_read(json_get(object, "on"), diag, on));
     struct str names = reply_list(arena, object, "privileges");
     if (!is_ok(statement_parse_privileges(names, NULL, &statement.privileges)) ||

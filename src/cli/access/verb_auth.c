@@ -46,7 +46,7 @@ static status write_recovery(struct cli *cli, const char *path, const struct sta
     struct str hex = hex_encode(cli->arena, bytes, sizeof bytes);
     struct str token = arena_printf(cli->arena, RECOVERY "%.*s", STR_ARG(hex));
     if (hex.data == NULL || token.data == NULL)
-        return FAIL(diag, NOMEM, "could not make a token: memory is exhausted");
+        return NO_MEMORY(diag);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return no_access("create", path, diag);
@@ -65,7 +65,7 @@ static status proof_of_folder(struct cli *cli, const char *data, struct diag *di
     struct stat folder;
     struct str file = arena_printf(cli->arena, "@%s/bootstrap.token", data);
     if (file.data == NULL)
-        return FAIL(diag, NOMEM, "could not read the token: memory is exhausted");
+        return NO_MEMORY(diag);
     const char *path = file.data + 1;
     if (stat(data, &folder) != 0)
         return no_access("open", data, diag);

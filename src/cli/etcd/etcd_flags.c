@@ -76,7 +76,7 @@ void etcd_flag_ignore(struct etcd_flags *flags, const char *name)
 static status set(struct etcd_flags *flags, const struct row *row, const char *value)
 {
     if (value == NULL)
-        return FAIL(flags->diag, NOMEM, "no memory for the settings");
+        return NO_MEMORY(flags->diag);
     if (row->takes == SWITCH && value[0] != 0 && !is_true(value) && !is_false(value))
         return FAIL(flags->diag, USAGE, "--%s is true or false, not '%s'", row->name, value);
     flags->values[row - rows] = value;
@@ -202,7 +202,7 @@ static status parse_file(struct etcd_flags *flags, const char *path, FILE *file)
     yaml_document_t document;
     status result;
     if (yaml_parser_initialize(&parser) == 0)
-        return FAIL(flags->diag, NOMEM, "no memory for the configuration file");
+        return NO_MEMORY(flags->diag);
     yaml_parser_set_input_file(&parser, file);
     if (yaml_parser_load(&parser, &document) == 0) {
         result =

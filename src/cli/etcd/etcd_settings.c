@@ -166,7 +166,7 @@ static status add_address(const struct mapping *map, const char *flag, struct ur
 {
     struct settings_address *parsed = ARENA_NEW(map->arena, struct settings_address);
     if (parsed == NULL || !settings_address(url.address, parsed))
-        return FAIL(map->diag, NOMEM, "no memory for the settings");
+        return NO_MEMORY(map->diag);
     for (const struct server_address *at = list->items; at < list->items + list->count; at++)
         if (strcmp(at->host, parsed->host) == 0 && at->port == parsed->port &&
             at->has_tls == url.has_tls)

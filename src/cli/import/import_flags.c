@@ -26,7 +26,7 @@ status import_read_flags(struct cli *cli, struct import_plan *plan, struct impor
     const char **only = ARENA_ARRAY(cli->arena, const char *, ARGS_MAX);
     const char **exclude = ARENA_ARRAY(cli->arena, const char *, ARGS_MAX);
     if (only == NULL || exclude == NULL)
-        return FAIL(diag, NOMEM, "could not read the command line: memory is exhausted");
+        return NO_MEMORY(diag);
     plan->only = only;
     plan->only_count = args_all(cli->args, "only", only);
     plan->exclude = exclude;

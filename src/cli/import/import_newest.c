@@ -70,7 +70,7 @@ static status add_version(struct search *search, struct str name, struct diag *d
     if (!metadata_file_version(name, &version.is_hadoop, &version.number))
         return OK;
     if (!ARENA_GROW(&search->arena, search->versions, search->count, search->capacity))
-        return FAIL(diag, NOMEM, "could not list metadata files: memory is exhausted");
+        return NO_MEMORY(diag);
     TRY(TEXT_COPY(&search->arena, version.name, name, diag));
     search->versions[search->count++] = version;
     return OK;

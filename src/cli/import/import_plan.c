@@ -15,9 +15,7 @@
 static status grow(struct arena *arena, void **array, size_t *capacity, size_t count, size_t size,
                    struct diag *diag)
 {
-    return arena_grow(arena, (void *)array, size, count, capacity)
-               ? OK
-               : FAIL(diag, NOMEM, "could not plan the import: memory is exhausted");
+    return arena_grow(arena, (void *)array, size, count, capacity) ? OK : NO_MEMORY(diag);
 }
 
 static struct str name_text(struct arena *arena, const struct name *name)
@@ -67,7 +65,7 @@ status import_add(struct import_plan *plan, enum catalog_object kind, const stru
                                .location = arena_copy(plan->arena, location),
                                .reason = arena_copy(plan->arena, reason)};
     if (item.target.data == NULL || item.location.data == NULL || item.reason.data == NULL)
-        return FAIL(diag, NOMEM, "could not plan the import: memory is exhausted");
+        return NO_MEMORY(diag);
     item.outcome = reason.size > 0 ? IMPORT_FAILED : IMPORT_PENDING;
     plan->items[plan->count++] = item;
     return OK;
@@ -84,7 +82,7 @@ static status put_namespace(struct import_plan *plan, struct str target, struct 
                                          .properties = arena_copy(plan->arena, properties),
                                          .is_needed = is_needed};
     if (target.data == NULL || namespace.properties.data == NULL)
-        return FAIL(diag, NOMEM, "could not plan the import: memory is exhausted");
+        return NO_MEMORY(diag);
     plan->namespaces[plan->namespace_count++] = namespace;
     return OK;
 }

@@ -364,7 +364,7 @@ static status run_workers(struct shared *shared, struct diag *diag)
     size_t count = 0;
     status result = OK;
     if (workers == NULL)
-        return FAIL(diag, NOMEM, "could not start: memory is exhausted");
+        return NO_MEMORY(diag);
     for (; count < wanted && is_ok(result); count += is_ok(result) ? 1 : 0) {
         pthread_mutex_lock(&shared->lock);
         shared->running++;

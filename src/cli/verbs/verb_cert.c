@@ -196,7 +196,7 @@ static status split_hosts(struct cli *cli, const char **hosts, size_t *out_count
             return FAIL(diag, USAGE, "--host takes at most %d hosts", TLS_CERT_HOSTS_MAX);
         hosts[*out_count] = arena_copy(cli->arena, part).data;
         if (hosts[*out_count] == NULL)
-            return FAIL(diag, NOMEM, "out of memory");
+            return NO_MEMORY(diag);
         (*out_count)++;
     }
     return OK;
@@ -229,7 +229,7 @@ static status keep_authority(struct cli *cli, const char *folder, struct str ca,
     struct str both =
         arena_printf(cli->arena, "%.*s%s%.*s", STR_ARG(there), has_end ? "" : "\n", STR_ARG(ca));
     if (both.data == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     TRY(write_file(cli, path, both, true, diag));
     fprintf(cli->err,
             "note: added the new authority to %s; remove the old one when no node "

@@ -51,7 +51,7 @@ static status open_place(struct cli *cli, struct place place, struct diag *diag,
                          struct snapshot *out)
 {
     if (place.dir == NULL || place.name == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     status opened = snapshot_open(cli->env, cli->arena, place.dir, place.name, diag, out);
     if (opened.code == STATUS_INVALID)
         (void)FAIL(diag, INVALID, "give the folder of one snapshot: .../INDEX-TERM");
@@ -144,7 +144,7 @@ static status download(struct client *client, struct arena *arena,
     struct str path = arena_printf(arena, "/snapshot/%s/%.*s/%" PRIu64, request->name,
                                    STR_ARG(file), request->offset);
     if (file.data == NULL || path.data == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     TRY(remote_call(&client->remote, "GET", path, STR(""), arena, diag, &reply));
     if (reply.http != 200)
         return remote_refused(&reply, "GET", path, diag);
@@ -261,7 +261,7 @@ static status write_state(void *context, const char *folder, struct diag *diag,
     struct stopped *stopped = context;
     struct str path = arena_printf(stopped->arena, "%s/data.mdb", folder);
     if (path.data == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     TRY(lmdb_store_copy(stopped->store, path.data, diag, out_meta));
     stopped->meta = *out_meta;
     return OK;
@@ -279,7 +279,7 @@ static status newest(struct inspect *inspect, const char *out, struct diag *diag
     TRY(snapshot_newest(inspect->env, cli->arena, inspect->snapshots, diag, &snapshot));
     struct str name = arena_copy(cli->arena, str_from(snapshot.name));
     if (name.data == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     const struct source from = {.place = {inspect->snapshots, name.data}};
     TRY(copy_snapshot(cli, &from, &snapshot, out, diag));
     *out_place = (struct place){out, name.data};
@@ -353,7 +353,7 @@ static status copy_taken(struct client *client, const struct json *answer, struc
     struct snapshot described = {0};
     struct snapshot here;
     if (place.dir == NULL || place.name == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     bool is_sent = read_description(answer, &described);
     status opened = open_place(cli, place, diag, &here);
     if (is_ok(opened) &&
@@ -505,7 +505,7 @@ static status write_identity(struct cli *cli, const char *data, const char *clus
                      ",\"initialized\":true}\n",
                      cluster_version_format(version), cluster, node_id);
     if (draft.data == NULL || path.data == NULL || text.data == NULL)
-        return FAIL(diag, NOMEM, "no memory");
+        return NO_MEMORY(diag);
     TRY(ops->file_open(cli->env, draft.data, ENV_OPEN_CREATE | ENV_OPEN_WRITE, diag, &file));
     status result = ops->file_write(cli->env, file, 0, text.data, text.size, diag);
     if (is_ok(result))

@@ -124,7 +124,7 @@ status remote_send(struct remote *remote, const struct remote_request *request, 
     struct str url = arena_printf(arena, "%.*s/v1%.*s%.*s", STR_ARG(root), STR_ARG(prefix),
                                   STR_ARG(request->path));
     if (url.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask the catalog: memory is exhausted");
+        return NO_MEMORY(diag);
     const struct remote_tokens *tokens = remote->tokens;
     struct str token = tokens == NULL ? STR("") : tokens->newest(tokens, STR(""), arena);
     TRY(call_url(remote, url.data, STR("application/json"), token, request, arena, diag, out));
@@ -154,7 +154,7 @@ status remote_post_thrift(struct remote *remote, struct str message, struct aren
     struct str url =
         arena_printf(arena, "%.*s/metastore%.*s", STR_ARG(remote->uri), STR_ARG(remote->prefix));
     if (url.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask the catalog: memory is exhausted");
+        return NO_MEMORY(diag);
     return call_url(remote, url.data, STR("application/x-thrift"), remote_token(remote, arena),
                     &request, arena, diag, out);
 }

@@ -187,7 +187,7 @@ static status copy_texts(struct newer_keys *keys, const struct remote *remote,
         *texts[i] = arena_copy(&keys->arena, *texts[i]);
         is_short |= texts[i]->data == NULL;
     }
-    return is_short ? FAIL(diag, NOMEM, "could not load a table: no memory") : OK;
+    return is_short ? NO_MEMORY(diag) : OK;
 }
 
 /* Replaces the table's store with one that renews its keys. */
@@ -197,7 +197,7 @@ static status keep_renewing(struct remote *remote, uint64_t until_ms, struct dia
     struct object_store *first = table->store;
     struct newer_keys *keys = mem_zalloc(sizeof(*keys));
     if (keys == NULL)
-        return FAIL(diag, NOMEM, "could not load a table: no memory");
+        return NO_MEMORY(diag);
     keys->base = (struct renewing_store_source){renew_keys, forget_keys};
     arena_init(&keys->arena, allocator_heap(), 1 << 20);
     status result = remote_clone(remote, diag, &keys->remote);
@@ -255,7 +255,7 @@ static status use_warehouse(struct remote *remote, struct arena *arena, struct d
 {
     struct str warehouse = arena_copy(arena, table->warehouse);
     if (warehouse.data == NULL)
-        return FAIL(diag, NOMEM, "could not load a table: no memory");
+        return NO_MEMORY(diag);
     return remote_use(remote, arena, warehouse.size > 0 ? warehouse.data : NULL, diag);
 }
 
@@ -422,7 +422,7 @@ status remote_fenced_post(struct remote *remote, struct str path, struct str bod
     /* A header without a value would not be sent, and the commit would have no fence. */
     if (headers[0].value.data == NULL || headers[1].value.data == NULL ||
         headers[2].value.data == NULL)
-        return FAIL(diag, NOMEM, "could not commit: no memory");
+        return NO_MEMORY(diag);
     const struct remote_request request = {.method = "POST",
                                            .path = path,
                                            .body = body,

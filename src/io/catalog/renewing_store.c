@@ -39,7 +39,7 @@ static status wrap(struct object_store *store, uint64_t until_ms, struct diag *d
     struct opened *opened = mem_zalloc(sizeof(*opened));
     if (opened == NULL) {
         object_store_close(store);
-        return FAIL(diag, NOMEM, "could not open a store: no memory");
+        return NO_MEMORY(diag);
     }
     *opened = (struct opened){store, until_ms, 1};
     *out = opened;
@@ -276,7 +276,7 @@ status renewing_store_open(struct env *env, struct object_store *first, uint64_t
     if (is_ok(result) && renewing == NULL) {
         object_store_close(first);
         mem_free(opened);
-        result = FAIL(diag, NOMEM, "could not open a store: no memory");
+        result = NO_MEMORY(diag);
     }
     if (!is_ok(result)) {
         source->close(source);

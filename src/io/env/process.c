@@ -206,7 +206,7 @@ static status open_streams(struct run *run, struct arena *arena, struct diag *di
         tail->max = run->order->tail_bytes;
         tail->data = arena_alloc(arena, 2 * tail->max);
         if (tail->data == NULL)
-            return FAIL(diag, NOMEM, "could not start a program: no memory");
+            return NO_MEMORY(diag);
         if (pipe2(ends, O_CLOEXEC) != 0)
             return FAIL(diag, IO, "could not start a program: %s", strerrordesc_np(errno));
         tail->fd = ends[0];
@@ -286,7 +286,7 @@ static status start(struct run *run, struct arena *arena, struct diag *diag)
                    (int)getpid());
     const char *const arguments[] = {"tarn", PROCESS_KEEP, parent, run->order->program, NULL};
     if (environment == NULL)
-        return FAIL(diag, NOMEM, "could not start a program: no memory");
+        return NO_MEMORY(diag);
     (void)posix_spawn_file_actions_init(&actions);
     for (int i = 0; i < STREAMS; i++)
         (void)posix_spawn_file_actions_adddup2(&actions, run->given[i], i);

@@ -97,7 +97,7 @@ status gpu_machine_read(struct str which, const char *file, struct arena *arena,
     struct gpu_machine *own = ARENA_NEW(arena, struct gpu_machine);
     struct choice choice = {.all = all};
     if (all == NULL || own == NULL)
-        return FAIL(diag, NOMEM, "no memory for the GPUs of this machine");
+        return NO_MEMORY(diag);
     status found = gpu_machine__discover(file, diag, all);
     if (found.code != STATUS_NOT_FOUND || file != NULL)
         TRY(found);

@@ -33,7 +33,7 @@ static status set_all(const struct setup *setup, const struct setting *settings,
                                 ? NULL
                                 : arena_copy(setup->arena, settings[i].value).data;
         if (value == NULL || settings[i].name == NULL)
-            return FAIL(setup->diag, NOMEM, "could not connect to Kafka: no memory");
+            return NO_MEMORY(setup->diag);
         if (rd_kafka_conf_set(setup->conf, settings[i].name, value, why, sizeof(why)) !=
             RD_KAFKA_CONF_OK)
             return FAIL(setup->diag, INVALID, "Kafka's client refuses the setting %s: %s",
@@ -277,7 +277,7 @@ status kafka__handle(struct kafka_client *client, struct str topic, struct diag 
     struct kafka_handle *more =
         mem_realloc(client->handles, (client->handle_count + 1) * sizeof(*more));
     if (more == NULL)
-        return FAIL(diag, NOMEM, "could not read a topic: no memory");
+        return NO_MEMORY(diag);
     client->handles = more;
     memcpy(name, topic.data, topic.size);
     rd_kafka_topic_t *made = rd_kafka_topic_new(client->native, name, NULL);
@@ -396,7 +396,7 @@ status kafka_open(const struct kafka_options *options, struct diag *diag, struct
     TRY(check_brokers(options->brokers, diag));
     struct kafka *kafka = mem_zalloc(sizeof(*kafka));
     if (kafka == NULL)
-        return FAIL(diag, NOMEM, "could not connect to Kafka: no memory");
+        return NO_MEMORY(diag);
     kafka->base.ops = &ops;
     kafka->options = *options;
     kafka->wait_ms = KAFKA_WAIT_MS_LEAST;

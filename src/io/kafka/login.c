@@ -64,7 +64,7 @@ static status sign_for_msk(const struct kafka_options *o, uint64_t now_s, struct
                             STR_ARG(text));
     }
     if (text.data == NULL || (text = base64url_encode(arena, text.data, text.size)).data == NULL)
-        return FAIL(diag, NOMEM, "could not sign a token for MSK: no memory");
+        return NO_MEMORY(diag);
     *out = (struct oauth_token){text, MSK_LIFETIME_S};
     return OK;
 }
@@ -84,7 +84,7 @@ static status list_extensions(const struct kafka_options *o, struct arena *arena
         out[*out_count] = arena_copy(arena, str_trim(name)).data;
         out[*out_count + 1] = arena_copy(arena, value.size > 0 ? value : STR("")).data;
         if (out[*out_count] == NULL || out[*out_count + 1] == NULL)
-            return FAIL(diag, NOMEM, "could not log in: no memory");
+            return NO_MEMORY(diag);
     }
     return OK;
 }

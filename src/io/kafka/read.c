@@ -38,7 +38,7 @@ static status start_at(struct kafka_client *client, const struct source_place *f
     if (partition >= handle->tag_count) {
         void **tags = mem_realloc(handle->tags, (partition + 1) * sizeof(*tags));
         if (tags == NULL)
-            return FAIL(diag, NOMEM, "could not read a partition: no memory");
+            return NO_MEMORY(diag);
         while (handle->tag_count <= partition)
             tags[handle->tag_count++] = NULL;
         handle->tags = tags;

@@ -178,15 +178,15 @@ status seal_text(const struct seal_keys *keys, struct env *env, struct arena *ar
     unsigned char *data = arena_alloc(arena, size);
     struct str head = arena_printf(arena, "%s%s:", magic, keys->keys[0].id);
     if (data == NULL || head.data == NULL)
-        return FAIL(diag, NOMEM, "could not seal a secret: memory is exhausted");
+        return NO_MEMORY(diag);
     env->ops->random(env, data, NONCE_SIZE);
     if (!run_cipher(true, keys->keys[0].bytes, data, head, about, plain, data + NONCE_SIZE,
                     data + NONCE_SIZE + plain.size))
-        return FAIL(diag, NOMEM, "could not seal a secret: memory is exhausted");
+        return NO_MEMORY(diag);
     struct str text = base64_encode(arena, data, size);
     struct str sealed = arena_printf(arena, "%.*s%.*s", STR_ARG(head), STR_ARG(text));
     if (text.data == NULL || sealed.data == NULL)
-        return FAIL(diag, NOMEM, "could not seal a secret: memory is exhausted");
+        return NO_MEMORY(diag);
     *out = sealed;
     return OK;
 }
@@ -221,7 +221,7 @@ status seal_open(const struct seal_keys *keys, struct arena *arena, struct str a
     unsigned char *plain = arena_alloc(arena, size + 1);
     unsigned char tag[TAG_SIZE];
     if (plain == NULL)
-        return FAIL(diag, NOMEM, "could not open a secret: memory is exhausted");
+        return NO_MEMORY(diag);
     memcpy(tag, data.data + NONCE_SIZE + size, TAG_SIZE);
     if (!run_cipher(false, key, (const unsigned char *)data.data, head, about,
                     str_slice(data, NONCE_SIZE, NONCE_SIZE + size), plain, tag))

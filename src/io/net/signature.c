@@ -55,7 +55,7 @@ static status wrap(enum signature_key_type type, EVP_PKEY *key, struct diag *dia
     struct signature_key *wrapped = mem_alloc(sizeof *wrapped);
     if (wrapped == NULL) {
         EVP_PKEY_free(key);
-        return FAIL(diag, NOMEM, "no memory for a public key");
+        return NO_MEMORY(diag);
     }
     *wrapped = (struct signature_key){type, key};
     *out = wrapped;

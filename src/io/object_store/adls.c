@@ -213,7 +213,7 @@ static status set_address(struct adls_store *store, struct diag *diag)
     if (endpoint.size == 0)
         endpoint = arena_printf(arena, "https://%.*s.blob%.*s", STR_ARG(name), STR_ARG(rest));
     if (endpoint.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a store: no memory");
+        return NO_MEMORY(diag);
     if (str_ends(endpoint, STR("/")))
         endpoint.size--;
     struct str behind = str_from_pos(endpoint, str_starts(endpoint, STR("https://")) ? 8 : 7);

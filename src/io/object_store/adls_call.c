@@ -114,7 +114,7 @@ static status sign(const struct adls_store *store, struct adls_call *call, struc
     struct str value =
         arena_printf(arena, "SharedKey %.*s:%.*s", STR_ARG(store->account), STR_ARG(signature));
     if (signature.data == NULL || value.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     adls_call__header(call, STR("authorization"), value);
     return OK;
 }
@@ -150,7 +150,7 @@ static status send_once(struct adls_store *store, const struct adls_call *wanted
         struct str whole =
             arena_printf(arena, "%.*s%.*s", STR_ARG(store->base_path), STR_ARG(path));
         if (whole.data == NULL)
-            return FAIL(diag, NOMEM, "could not ask an object store: no memory");
+            return NO_MEMORY(diag);
         TRY(sign(store, &call, whole, arena, diag));
     }
     struct str url =
@@ -158,7 +158,7 @@ static status send_once(struct adls_store *store, const struct adls_call *wanted
                      call.query.size + sas.size > 0 ? "?" : "", STR_ARG(call.query),
                      call.query.size > 0 && sas.size > 0 ? "&" : "", STR_ARG(sas));
     if (url.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask an object store: no memory");
+        return NO_MEMORY(diag);
     struct transport_request request = {.method = call.method,
                                         .url = url.data,
                                         .headers = call.headers,

@@ -43,7 +43,7 @@ static status add_md5(struct upload *upload, struct adls_call *call, struct aren
     TRY(parts_sent_add(&upload->sent, md5, call->body.size, diag));
     struct str text = base64_encode(arena, md5, sizeof(md5));
     if (text.data == NULL)
-        return FAIL(diag, NOMEM, "could not upload: no memory");
+        return NO_MEMORY(diag);
     adls_call__header(call, STR("content-md5"), text);
     return OK;
 }
@@ -88,7 +88,7 @@ static status put_block(struct upload *upload, const struct http_store_piece *pi
         .body = {piece->data, piece->size},
         .answer_bytes_max = ANSWER_MAX};
     if (call.query.data == NULL)
-        return FAIL(diag, NOMEM, "could not upload: no memory");
+        return NO_MEMORY(diag);
     TRY(add_md5(upload, &call, arena, diag));
     TRY(adls__call(upload->store, &call, arena, diag, &answer));
     if (answer.status_code == 201)
@@ -105,7 +105,7 @@ static status put_blocks(struct upload *upload, struct http_store_piece *piece,
     buf_str(&list, STR("<?xml version=\"1.0\" encoding=\"utf-8\"?><BlockList>"));
     struct str nonce = http_store_nonce(upload->arena);
     if (nonce.data == NULL)
-        return FAIL(diag, NOMEM, "could not upload: no memory");
+        return NO_MEMORY(diag);
     upload->mark = str_slice(nonce, 0, MARK_SIZE);
     for (uint32_t number = 1; piece->size > 0; number++) {
         struct arena arena;

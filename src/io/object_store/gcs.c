@@ -111,12 +111,12 @@ static status assertion(const struct gcs_tokens *tokens, uint64_t now_s, struct 
     struct str claims = claims_json(tokens, now_s, arena);
     struct str signature = {"", 0};
     if (header.data == NULL || claims.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask for a token: no memory");
+        return NO_MEMORY(diag);
     header = base64url_encode(arena, header.data, header.size);
     claims = base64url_encode(arena, claims.data, claims.size);
     struct str text = arena_printf(arena, "%.*s.%.*s", STR_ARG(header), STR_ARG(claims));
     if (header.data == NULL || claims.data == NULL || text.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask for a token: no memory");
+        return NO_MEMORY(diag);
     TRY(digest_rsa_sha256(tokens->profile->private_key, text, arena, diag, &signature));
     signature = base64url_encode(arena, signature.data, signature.size);
     *out = arena_printf(arena,
@@ -124,7 +124,7 @@ static status assertion(const struct gcs_tokens *tokens, uint64_t now_s, struct 
                         "&assertion=%.*s.%.*s",
                         STR_ARG(text), STR_ARG(signature));
     if (signature.data == NULL || out->data == NULL)
-        return FAIL(diag, NOMEM, "could not ask for a token: no memory");
+        return NO_MEMORY(diag);
     return OK;
 }
 
@@ -156,7 +156,7 @@ static status post_form(struct gcs_tokens *tokens, struct str uri, struct str fo
     enum transport_failure failure = TRANSPORT_FAILED_BEFORE;
     struct str url = arena_copy(arena, uri);
     if (url.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask for a token: no memory");
+        return NO_MEMORY(diag);
     struct transport_request request = {.method = "POST",
                                         .url = url.data,
                                         .headers = &header,
@@ -199,7 +199,7 @@ status gcs_tokens__get(struct gcs_tokens *tokens, struct arena *arena, struct di
     if (is_ok(result)) {
         *out = arena_printf(arena, "Bearer %.*s", STR_ARG(tokens->token));
         if (out->data == NULL)
-            result = FAIL(diag, NOMEM, "could not hold a token: no memory");
+            result = NO_MEMORY(diag);
     }
     pthread_mutex_unlock(&tokens->lock);
     return result;

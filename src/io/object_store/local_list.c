@@ -85,13 +85,13 @@ static status read_names(DIR *stream, int folder, struct local_names *out, struc
             capacity = capacity == 0 ? 64 : capacity * 2;
             struct str *grown = mem_realloc(out->names, capacity * sizeof(*grown));
             if (grown == NULL)
-                return FAIL(diag, NOMEM, "could not list a folder: no memory");
+                return NO_MEMORY(diag);
             out->names = grown;
         }
         struct str name =
             arena_printf(&out->arena, "%s%s", entry->d_name, is_folder(folder, entry) ? "/" : "");
         if (name.data == NULL)
-            return FAIL(diag, NOMEM, "could not list a folder: no memory");
+            return NO_MEMORY(diag);
         out->names[out->count++] = name;
     }
     if (out->count > 0)
@@ -144,14 +144,14 @@ static status walk_name(struct walk *walk, int folder, struct str prefix, struct
 {
     struct str path = arena_printf(&walk->scratch, "%.*s%.*s", STR_ARG(prefix), STR_ARG(name));
     if (path.data == NULL)
-        return FAIL(diag, NOMEM, "could not list a folder: no memory");
+        return NO_MEMORY(diag);
     if (is_before(walk, path))
         return OK;
     if (!str_ends(path, STR("/")))
         return add_file(walk, folder, path, name, diag);
     struct str bare = arena_copy(&walk->scratch, str_slice(name, 0, name.size - 1));
     if (bare.data == NULL)
-        return FAIL(diag, NOMEM, "could not list a folder: no memory");
+        return NO_MEMORY(diag);
     int fd = openat(folder, bare.data, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP))
         return OK; /* removed or replaced meanwhile */
@@ -185,7 +185,7 @@ static status open_names(DIR *stream, int folder, struct str prefix, struct diag
 {
     struct local_names *names = mem_zalloc(sizeof(*names));
     if (names == NULL)
-        return FAIL(diag, NOMEM, "could not list a folder: no memory");
+        return NO_MEMORY(diag);
     arena_init(&names->arena, allocator_heap(), FOLDER_BYTES);
     names->prefix = arena_copy(&names->arena, prefix);
     status result = read_names(stream, folder, names, diag);
@@ -252,7 +252,7 @@ status local__list(int folder, const struct local_listing *listing, struct arena
     if (walk.page.entries == NULL) {
         close(folder);
         local__names_free(walk.kept);
-        return FAIL(diag, NOMEM, "could not list a folder: no memory");
+        return NO_MEMORY(diag);
     }
     arena_init(&walk.scratch, allocator_heap(), SCRATCH_BYTES);
     struct str below =

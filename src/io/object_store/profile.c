@@ -473,7 +473,7 @@ status storage_profile_copy(const struct storage_profile *profile, struct arena 
             short_of_memory || copy.tags[i].key.data == NULL || copy.tags[i].value.data == NULL;
     }
     if (short_of_memory)
-        return FAIL(diag, NOMEM, "could not copy a storage profile: no memory");
+        return NO_MEMORY(diag);
     *out = copy;
     return OK;
 }

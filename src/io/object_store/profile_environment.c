@@ -46,8 +46,7 @@ static status emulator_of(const struct environment *environment, struct arena *a
     struct str host = get(environment, "STORAGE_EMULATOR_HOST");
     bool is_url = host.size == 0 || memmem(host.data, host.size, "://", 3) != NULL;
     *out = is_url ? host : arena_printf(arena, "http://%.*s", STR_ARG(host));
-    return out->data != NULL ? OK
-                             : FAIL(diag, NOMEM, "could not read a storage profile: no memory");
+    return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
 /* The variable has the contents of the key file, not its path: the operator reads the file before

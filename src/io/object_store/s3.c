@@ -159,7 +159,7 @@ static status set_address(struct s3_store *store, struct diag *diag)
                        : arena_printf(arena, "https://s3.%.*s.%.*s", STR_ARG(store->region),
                                       STR_ARG(amazon_domain(store->region)));
     if (endpoint.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a store: no memory");
+        return NO_MEMORY(diag);
     if (str_ends(endpoint, STR("/")))
         endpoint.size--;
     bool tls = str_starts(endpoint, STR("https://"));
@@ -173,7 +173,7 @@ static status set_address(struct s3_store *store, struct diag *diag)
     store->host = host;
     store->base_url = arena_printf(arena, "%s%.*s", tls ? "https://" : "http://", STR_ARG(host));
     if (host.data == NULL || store->base_url.data == NULL || store->bucket_path.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a store: no memory");
+        return NO_MEMORY(diag);
     return OK;
 }
 

@@ -72,7 +72,7 @@ static status send_part(struct s3_upload *upload, struct s3_call *call, struct a
     call->query = arena_printf(arena, "partNumber=%u&uploadId=%.*s", number, STR_ARG(upload->id));
     call->answer_bytes_max = ANSWER_MAX;
     if (call->query.data == NULL)
-        return FAIL(diag, NOMEM, "could not upload a part: no memory");
+        return NO_MEMORY(diag);
     TRY(s3__call(upload->store, call, arena, diag, &answer));
     struct str etag = call->has_result ? xml_find(answer.body, "ETag", arena)
                                        : transport_header_get(&answer, "etag");
@@ -148,7 +148,7 @@ static status complete(struct s3_upload *upload, struct diag *diag)
     call.is_final = true;
     s3_call__header(&call, STR("content-type"), STR("application/xml"));
     if (call.query.data == NULL)
-        return FAIL(diag, NOMEM, "could not complete an upload: no memory");
+        return NO_MEMORY(diag);
     status result = s3__call(upload->store, &call, &upload->arena, diag, &answer);
     if (is_ok(result) && answer.status_code != 200)
         result = failed(upload, &answer, &upload->arena, diag);

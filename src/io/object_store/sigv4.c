@@ -82,11 +82,11 @@ static status append_query(struct buf *buf, struct str query, struct diag *diag)
         pairs[count].name = encoded_again(arena, name, false, true);
         pairs[count].value = encoded_again(arena, value, false, true);
         if (pairs[count].name.data == NULL || pairs[count].value.data == NULL)
-            return FAIL(diag, NOMEM, "could not sign: no memory");
+            return NO_MEMORY(diag);
         count++;
     }
     if (pairs == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     qsort(pairs, count, sizeof(*pairs), pair_cmp);
     for (size_t i = 0; i < count; i++)
         buf_printf(buf, "%s%.*s=%.*s", i == 0 ? "" : "&", STR_ARG(pairs[i].name),
@@ -136,14 +136,14 @@ static status append_headers(struct buf *buf, const struct sigv4_request *reques
     struct pair *pairs = ARENA_ARRAY(arena, struct pair, request->header_count + 1);
     buf_init(&names, arena, TEXT_SIZE_MAX);
     if (pairs == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     if (request->header_count > HEADERS_MAX)
         return FAIL(diag, TOO_LARGE, "a request has more than %d headers", HEADERS_MAX);
     for (size_t i = 0; i < request->header_count; i++) {
         pairs[i] =
             (struct pair){lowered(arena, request->headers[i].name), request->headers[i].value, i};
         if (pairs[i].name.data == NULL)
-            return FAIL(diag, NOMEM, "could not sign: no memory");
+            return NO_MEMORY(diag);
     }
     qsort(pairs, request->header_count, sizeof(*pairs), header_cmp);
     for (size_t i = 0; i < request->header_count; i++) {
@@ -172,7 +172,7 @@ status sigv4_canonical_request(const struct sigv4_request *request, struct arena
     buf_init(&buf, arena, TEXT_SIZE_MAX);
     struct str path = encoded_again(arena, request->path, true, false);
     if (path.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     buf_printf(&buf, "%.*s\n%.*s\n", STR_ARG(request->method), STR_ARG(path));
     TRY(append_query(&buf, request->query, diag));
     buf_byte(&buf, '\n');
@@ -204,7 +204,7 @@ static status derive(const struct sigv4_key *key, const char *date, struct arena
     const struct str last = google[0] == 'G' ? STR("goog4_request") : STR("aws4_request");
     const struct str steps[] = {{date, 8}, key->region, key->service, last};
     if (secret.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < COUNTOF(steps); i++) {
         TRY(digest_hmac_sha256(secret, steps[i], diag, out));
         secret = (struct str){(const char *)out, DIGEST_SHA256_SIZE};
@@ -212,7 +212,7 @@ static status derive(const struct sigv4_key *key, const char *date, struct arena
             break;
         secret = arena_copy(arena, secret); /* the next step writes to `out` */
         if (secret.data == NULL)
-            return FAIL(diag, NOMEM, "could not sign: no memory");
+            return NO_MEMORY(diag);
     }
     return OK;
 }
@@ -228,12 +228,12 @@ static status signature_of(const struct sigv4_key *key, struct str canonical, co
     struct str text = arena_printf(arena, "%s\n%s\n%.*s\n%.*s", algorithm(key), date,
                                    STR_ARG(scope), STR_ARG(hex));
     if (hex.data == NULL || scope.data == NULL || text.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     TRY(derive(key, date, arena, diag, secret));
     TRY(digest_hmac_sha256((struct str){(const char *)secret, sizeof(secret)}, text, diag, hash));
     *out = hex_encode(arena, hash, sizeof(hash));
     if (out->data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     return OK;
 }
 
@@ -252,7 +252,7 @@ status sigv4_authorization(const struct sigv4_key *key, const struct sigv4_reque
         arena, "%s Credential=%.*s/%.*s,SignedHeaders=%.*s,Signature=%.*s", algorithm(key),
         STR_ARG(key->access_key_id), STR_ARG(scope), STR_ARG(signed_headers), STR_ARG(signature));
     if (scope.data == NULL || text.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     *out = text;
     return OK;
 }
@@ -291,7 +291,7 @@ status sigv4_presigned_query(const struct sigv4_key *key, const struct sigv4_req
     struct str seconds = arena_printf(arena, "%u", valid_s);
     struct str names = signed_names(request, arena, diag);
     if (credential.data == NULL || seconds.data == NULL || names.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     buf_init(&query, arena, TEXT_SIZE_MAX);
     buf_str(&query, request->query);
     append_parameter(&query, prefix, "Algorithm", str_from(algorithm(key)));

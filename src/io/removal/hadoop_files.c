@@ -25,7 +25,7 @@ status hadoop_files_read(struct object_store *store, struct str folder, struct a
     struct diag story = {.count = 0};
     struct str text = {"", 0};
     if (path.data == NULL)
-        return FAIL(diag, NOMEM, "could not read a version hint: no memory");
+        return NO_MEMORY(diag);
     status result = store->ops->read(store, path, HINT_BYTES_MAX, arena, &story, &text);
     out->hint = without_space(text);
     if (is_ok(result) || result.code == STATUS_NOT_FOUND)

@@ -117,7 +117,7 @@ status links_follow(struct links *links, struct str root, struct str location, s
     if (name_set_has(&links->plain, folder))
         return OK;
     if (links->paths == NULL && (links->paths = mem_zalloc(sizeof *links->paths)) == NULL)
-        return FAIL(diag, NOMEM, "could not follow links: no memory");
+        return NO_MEMORY(diag);
     if (links->paths->real_root[0] == '\0' && !real_path(root, links->paths->real_root)) {
         links->paths->real_root[0] = '\0';
         return not_followed(location, diag);

@@ -85,7 +85,7 @@ status name_filter_add(struct name_filter *filter, struct str name, struct diag 
         uint64_t *layer =
             mem_zalloc(blocks_of(filter, filter->layer_count) * BLOCK_WORDS * sizeof *layer);
         if (layer == NULL)
-            return FAIL(diag, NOMEM, "could not remember file names: no memory");
+            return NO_MEMORY(diag);
         filter->layers[filter->layer_count++] = layer;
         filter->in_last = 0;
     }

@@ -57,7 +57,7 @@ static status grow(struct name_set *set, struct diag *diag)
     larger.capacity = set->capacity == 0 ? CAPACITY_MIN : set->capacity * 2;
     larger.slots = mem_zalloc(larger.capacity * sizeof(*larger.slots));
     if (larger.slots == NULL)
-        return FAIL(diag, NOMEM, "could not remember file names: no memory");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < set->capacity; i++)
         if (!is_empty(&set->slots[i]))
             *find_slot(&larger, set->slots[i]) = set->slots[i];

@@ -234,7 +234,7 @@ status node_wire_decode(struct str bytes, struct arena *arena, struct diag *diag
         return FAIL(diag, CORRUPT, "a message of a peer is empty or has too many entries");
     struct raft_entry *entries = ARENA_ARRAY(arena, struct raft_entry, count + 1);
     if (entries == NULL)
-        return FAIL(diag, NOMEM, "could not read a message of a peer: no memory");
+        return NO_MEMORY(diag);
     while (cursor_left(&in) > 0)
         if (!take_field(&in, entries, &last, &message))
             return FAIL(diag, CORRUPT, "a message of a peer of type %u is malformed",

@@ -137,7 +137,7 @@ static status snapshot_scan(struct kv_reader *self, struct arena *arena, struct 
     struct lmdb_cursor *c = ARENA_NEW(arena, struct lmdb_cursor);
     struct str bound = arena_copy(arena, to);
     if (c == NULL || bound.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a scan: memory budget exhausted");
+        return NO_MEMORY(diag);
     c->cursor.ops = &cursor_ops;
     c->to = bound;
     c->path = store->path;
@@ -227,7 +227,7 @@ static status snapshot_begin(struct lmdb_store *store, struct diag *diag,
     } else {
         snapshot = store->allocator->alloc(store->allocator, sizeof(*snapshot));
         if (snapshot == NULL)
-            return FAIL(diag, NOMEM, "could not open a snapshot: out of memory");
+            return NO_MEMORY(diag);
         *snapshot = (struct lmdb_snapshot){.owner = store};
         snapshot->snapshot.reader.ops = &reader_ops;
         snapshot->snapshot.close = snapshot_close;

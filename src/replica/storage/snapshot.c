@@ -279,7 +279,7 @@ static status summing_init(struct summing *s, struct env *env, struct arena *are
     s->chunk = arena_alloc(arena, SNAPSHOT_CHUNK_SIZE);
     buf_init(&s->hashes, arena, MANIFEST_MAX);
     if (s->chunk == NULL)
-        return FAIL(diag, NOMEM, "could not compute checksums of a snapshot: out of memory");
+        return NO_MEMORY(diag);
     return OK;
 }
 
@@ -294,9 +294,7 @@ static status collect_files(struct summing *s, const char *dir, struct diag *dia
     TRY(s->env->ops->dir_list(s->env, s->arena, folder, diag, &names, &out->file_count));
     if (out->file_count == 0 || out->file_count > SNAPSHOT_FILES_MAX)
         return FAIL(diag, INVALID, "cannot take a snapshot of %zu files", out->file_count);
-    out->files = ARENA_ARRAY(s->arena, struct snapshot_file, out->file_count);
-    if (out->files == NULL)
-        return FAIL(diag, NOMEM, "could not take a snapshot: out of memory");
+    TRY(ALLOCATE(s->arena, out->files, out->file_count, diag));
     for (size_t i = 0; i < out->file_count; i++) {
         char path[PATH_SIZE];
         if (!snapshot__name_is_plain(names[i]) || str_is(names[i], manifest_name))
@@ -394,7 +392,7 @@ status snapshot_take(struct env *env, struct arena *arena, const char *dir,
 {
     struct snapshot snapshot = {.extra = arena_copy(arena, extra)};
     if (snapshot.extra.data == NULL)
-        return FAIL(diag, NOMEM, "could not take a snapshot: out of memory");
+        return NO_MEMORY(diag);
     if (extra.size > SNAPSHOT_EXTRA_MAX)
         return FAIL(diag, INVALID, "cannot keep %zu bytes beside a snapshot", extra.size);
     memcpy(snapshot.cluster_id, cluster_id, SNAPSHOT_CLUSTER_ID_SIZE);
@@ -439,7 +437,7 @@ static status check_files(struct env *env, struct arena *arena, const char *dir,
     for (size_t i = 0; i < snapshot->file_count; i++) {
         struct str path = snapshot_path(arena, dir, snapshot, i);
         if (path.data == NULL)
-            return FAIL(diag, NOMEM, "could not open a snapshot: out of memory");
+            return NO_MEMORY(diag);
         struct env_file *file = NULL;
         status result = env->ops->file_open(env, path.data, 0, diag, &file);
         if (result.code == STATUS_NOT_FOUND)
@@ -513,7 +511,7 @@ static status verify_in(struct env *env, struct arena *arena, const char *dir,
         struct snapshot_file facts = {0};
         struct str path = snapshot_path(arena, dir, snapshot, i);
         if (path.data == NULL)
-            return FAIL(diag, NOMEM, "could not verify a snapshot: out of memory");
+            return NO_MEMORY(diag);
         TRY(sum_file(&s, path.data, false, &snapshot->files[i], diag, &facts));
     }
     struct snapshot_hash root;

@@ -75,7 +75,7 @@ static status bad(struct diag *diag, const char *why)
 
 static status no_memory(struct diag *diag)
 {
-    return FAIL(diag, NOMEM, "could not read the snapshot's manifest: out of memory");
+    return NO_MEMORY(diag);
 }
 
 /* The fixed fields after magic, format and chunk size. */

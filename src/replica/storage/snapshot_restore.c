@@ -28,7 +28,7 @@ struct restore {
 
 static status no_memory(struct diag *diag)
 {
-    return FAIL(diag, NOMEM, "could not restore a snapshot: out of memory");
+    return NO_MEMORY(diag);
 }
 
 static status path_in(struct restore *r, const char *name, struct diag *diag, const char **out)

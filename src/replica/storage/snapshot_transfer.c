@@ -127,7 +127,7 @@ static status read_piece(struct env *env, struct env_file *file, struct arena *a
     size_t got = 0;
     char *data = arena_alloc(arena, request->length);
     if (data == NULL)
-        return FAIL(diag, NOMEM, "could not read a piece of a snapshot: out of memory");
+        return NO_MEMORY(diag);
     TRY(env->ops->file_size(env, file, diag, &out->total_size));
     TRY(env->ops->file_read(env, file, request->offset, data, request->length, diag, &got));
     out->data = (struct str){data, got};
@@ -325,7 +325,7 @@ static status begin(struct snapshot_receive *r, const char *dir, const char *nam
     r->manifest = arena_copy(&r->arena, manifest);
     r->chunk = arena_alloc(&r->arena, SNAPSHOT_CHUNK_SIZE);
     if (r->dir.data == NULL || r->manifest.data == NULL || r->chunk == NULL)
-        return FAIL(diag, NOMEM, "could not receive a snapshot: out of memory");
+        return NO_MEMORY(diag);
     TRY(decode(r, name, cluster_id, diag));
     TRY(check_absent(r, diag));
     TRY(remove_others(r, diag));
@@ -347,7 +347,7 @@ status snapshot_receive_begin(struct env *env, const char *dir, const char *name
 {
     struct snapshot_receive *r = mem_zalloc(sizeof *r);
     if (r == NULL)
-        return FAIL(diag, NOMEM, "could not receive a snapshot: out of memory");
+        return NO_MEMORY(diag);
     r->env = env;
     arena_init(&r->arena, allocator_heap(), ARENA_MAX);
     status result = begin(r, dir, name, cluster_id, manifest, diag);

@@ -121,7 +121,7 @@ static status start_first_segment(struct wal *wal, struct diag *diag)
     if (wal->live.count > 0)
         return OK;
     if (!wal__segments_reserve(wal, 1))
-        return FAIL(diag, NOMEM, "could not start the write-ahead log: out of memory");
+        return NO_MEMORY(diag);
     if (atomic_load(&wal->spare_count) == 0)
         TRY(wal__add_reserved(wal, diag));
     TRY(wal__roll(wal, diag));
@@ -203,7 +203,7 @@ status wal_open(struct env *env, const char *dir, const struct wal_options *opti
         options->allocator == NULL ? allocator_heap() : options->allocator;
     struct wal *wal = allocator->alloc(allocator, sizeof *wal);
     if (wal == NULL)
-        return FAIL(diag, NOMEM, "could not open the write-ahead log: out of memory");
+        return NO_MEMORY(diag);
     *wal = (struct wal){.env = env, .allocator = allocator, .options = *options, .next_seq = 1};
     status result = open_in(wal, dir, diag);
     if (!is_ok(result)) {

@@ -83,7 +83,7 @@ static status provide(struct wal *wal, const struct plan *plan, struct diag *dia
     size_t buffer = (size_t)u64_max(plan->largest, WAL_SUPERBLOCK_SIZE);
     if (!wal__buffer_need(wal->allocator, &wal->out, buffer) ||
         !wal__extents_reserve(wal, plan->extents) || !wal__segments_reserve(wal, plan->segments))
-        return FAIL(diag, NOMEM, "could not append to the log: out of memory");
+        return NO_MEMORY(diag);
     while (atomic_load(&wal->spare_count) < plan->segments)
         TRY(wal__add_spare(wal, diag));
     return OK;

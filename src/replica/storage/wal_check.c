@@ -73,7 +73,7 @@ static status leave_segment(struct wal *wal, struct diag *diag)
     wal->doubtful_epoch = wal__active(wal)->header.epoch;
     if (!wal__segments_reserve(wal, 1) ||
         !wal__buffer_need(wal->allocator, &wal->out, WAL_SUPERBLOCK_SIZE))
-        return FAIL(diag, NOMEM, "could not start a segment: out of memory");
+        return NO_MEMORY(diag);
     TRY(provide_spare(wal, diag));
     return wal__final(wal, wal__roll(wal, diag));
 }

@@ -126,7 +126,7 @@ status wal__create_files(struct wal *wal, struct diag *diag)
     struct env *env = wal->env;
     TRY(no_segments_yet(wal, diag));
     if (!wal__buffer_need(wal->allocator, &wal->out, WAL_RING_SIZE))
-        return FAIL(diag, NOMEM, "could not create the write-ahead log: out of memory");
+        return NO_MEMORY(diag);
     memset(wal->out.data, 0, WAL_RING_SIZE);
     TRY(wal__put_file(wal, "ring", wal->out.data, WAL_RING_SIZE, diag));
     struct wal_superblock first = {
@@ -196,7 +196,7 @@ status wal__open_files(struct wal *wal, struct diag *diag, unsigned *out_damaged
                               &wal->superblock_file);
     TRY(result);
     if (!wal__buffer_need(wal->allocator, &wal->out, WAL_SUPERBLOCK_SIZE))
-        return FAIL(diag, NOMEM, "could not open the write-ahead log: out of memory");
+        return NO_MEMORY(diag);
     TRY(read_superblock(wal, diag));
     uint32_t other = wal__superblock_other_format(wal->out.data);
     if (other != 0)
@@ -220,7 +220,7 @@ static status write_copies(struct wal *wal, const struct wal_superblock *next, s
 {
     /* The frame buffer is free between frames. */
     if (!wal__buffer_need(wal->allocator, &wal->out, WAL_SUPERBLOCK_SIZE))
-        return FAIL(diag, NOMEM, "could not write the superblock: out of memory");
+        return NO_MEMORY(diag);
     /* An epoch is never used again: frames of an earlier use of a file would count. */
     ASSERT(next->first_epoch >= wal->superblock.first_epoch);
     ASSERT(next->last_epoch >= wal->superblock.last_epoch);
@@ -269,7 +269,7 @@ status wal__write_slot(struct wal *wal, struct diag *diag)
 status wal__clear_ring(struct wal *wal, struct diag *diag)
 {
     if (!wal__buffer_need(wal->allocator, &wal->out, WAL_RING_SIZE))
-        return FAIL(diag, NOMEM, "could not clear the header ring: out of memory");
+        return NO_MEMORY(diag);
     memset(wal->out.data, 0, WAL_RING_SIZE);
     wal->ring_dirty = true;
     return wal__final(wal, wal->env->ops->file_write(wal->env, wal->ring_file, 0, wal->out.data,

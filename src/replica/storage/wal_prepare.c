@@ -26,7 +26,7 @@ static status write_zeros(struct wal *wal, struct env_file *file, uint64_t step,
     uint64_t end = u64_min(*offset + step, wal->segment_size_bytes);
     struct wal_buffer zeros = {0};
     if (!wal__buffer_need(wal->allocator, &zeros, (size_t)u64_min(end - *offset, WAL_WINDOW)))
-        return FAIL(diag, NOMEM, "could not prepare a segment: out of memory");
+        return NO_MEMORY(diag);
     memset(zeros.data, 0, zeros.size);
     status result = OK;
     while (is_ok(result) && *offset < end) {

@@ -21,7 +21,7 @@ static status read_what_can_be(struct wal *wal, struct env_file *file, uint64_t 
     if (is_ok(result))
         return OK;
     if (result.code != STATUS_IO)
-        return FAIL(diag, NOMEM, "could not read a segment: out of memory");
+        return NO_MEMORY(diag);
     memset(data, 0, size);
     for (size_t at = 0; at < size; at += WAL_BLOCK) {
         diag_reset(&ignored);
@@ -50,7 +50,7 @@ status wal__window(struct wal *wal, struct env_file *file, uint64_t offset, size
         size_t wanted = (size_t)u64_min(u64_max(size, WAL_WINDOW), limit - offset);
         w->file = NULL;
         if (!wal__buffer_need(wal->allocator, &w->buffer, wanted))
-            return FAIL(diag, NOMEM, "could not read the write-ahead log: out of memory");
+            return NO_MEMORY(diag);
         TRY(read_window(wal, file, offset, w->buffer.data, wanted, diag));
         w->file = file;
         w->offset = offset;

@@ -46,7 +46,7 @@ static status corrupt_at(const struct wal *wal, const struct wal_segment *segmen
 
 static status out_of_memory(struct diag *diag)
 {
-    return FAIL(diag, NOMEM, "could not recover the write-ahead log: out of memory");
+    return NO_MEMORY(diag);
 }
 
 /* Reads one block into the window's memory; zeros where the file is shorter. */

@@ -59,7 +59,7 @@ struct salvage {
 
 static status out_of_memory(struct diag *diag)
 {
-    return FAIL(diag, NOMEM, "could not salvage the write-ahead log: out of memory");
+    return NO_MEMORY(diag);
 }
 
 /* --- the files --- */

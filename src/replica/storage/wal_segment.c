@@ -15,7 +15,7 @@
 static status write_header(struct wal *wal, struct wal_segment *segment, struct diag *diag)
 {
     if (!wal__buffer_need(wal->allocator, &wal->out, WAL_SUPERBLOCK_SIZE))
-        return FAIL(diag, NOMEM, "could not start a segment: out of memory");
+        return NO_MEMORY(diag);
     wal__encode_segment_header(&segment->header, wal->superblock.salt, wal->out.data);
     return wal__final(
         wal, wal->env->ops->file_write(wal->env, segment->file, 0, wal->out.data, WAL_BLOCK, diag));

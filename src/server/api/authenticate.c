@@ -158,7 +158,7 @@ static status check_waiting(const struct authenticator *self, struct http_exchan
         return OK;
     struct node_status *node = ARENA_NEW(exchange->arena, struct node_status);
     if (node == NULL)
-        return FAIL(diag, NOMEM, "no memory for the status of this node");
+        return NO_MEMORY(diag);
     node_status(self->checking->node, node);
     if (!node->is_waiting)
         return OK;
@@ -302,7 +302,7 @@ void authenticate_forwarded(void *context, struct http_exchange *exchange)
     status result = OK;
     exchange->caller = ARENA_NEW(exchange->arena, struct access_caller);
     if (exchange->caller == NULL)
-        result = FAIL(&diag, NOMEM, "no memory for the caller of a forwarded request");
+        result = NO_MEMORY(&diag);
     else if (exchange->channel.envelope.size > 0)
         result = access_caller_decode(exchange->channel.envelope, exchange->arena, &diag,
                                       exchange->caller);

@@ -55,8 +55,8 @@ status forward_serve(void *context, struct node *node, uint64_t from, uint64_t i
     struct serving *call = mem_zalloc(sizeof(*call));
     (void)deadline_ns; /* the sender keeps to it */
     arena_init(&arena, allocator_heap(), 1 << 20);
-    status result = call == NULL ? FAIL(NULL, NOMEM, "no memory for a forwarded request")
-                                 : forward_wire_read_request(bytes, &arena, &request, &port);
+    status result =
+        call == NULL ? NO_MEMORY(NULL) : forward_wire_read_request(bytes, &arena, &request, &port);
     if (is_ok(result)) {
         *call = (struct serving){node, from, id};
         result = http_local_call(port == FORWARD_ADMIN ? server->admin : server->api, &request,

@@ -168,7 +168,7 @@ static status init_guards(struct server *server, struct diag *diag)
     server->env->ops->random(server->env, secret, sizeof(secret));
     struct str token = hex_encode(&server->texts, secret, sizeof(secret));
     if (token.data == NULL)
-        return FAIL(diag, NOMEM, "could not make the worker's token: no memory");
+        return NO_MEMORY(diag);
     uint64_t seed = 0;
     server->env->ops->random(server->env, &seed, sizeof(seed));
     if (config->rate_max > 0)
@@ -558,7 +558,7 @@ static status write_address_file(const struct server *server, struct diag *diag)
         server_scheme(config), config->listen_host, server_port(server), server_scheme(config),
         config->admin_host, server_admin_port(server), (int)getpid());
     status result = text.data == NULL
-                        ? FAIL(diag, NOMEM, "could not write the address file: no memory")
+                        ? NO_MEMORY(diag)
                         : replace_file(server->env, config->address_file, text, &arena, diag);
     arena_deinit(&arena);
     return result;

@@ -93,7 +93,7 @@ static status hash_of(struct str secret, struct arena *arena, struct diag *diag,
 {
     unsigned char *hash = arena_alloc(arena, DIGEST_SHA256_SIZE);
     if (hash == NULL || secret.data == NULL)
-        return FAIL(diag, NOMEM, "could not hash a token: no memory");
+        return NO_MEMORY(diag);
     TRY(digest_sha256(secret, diag, hash));
     *out = (struct str){(const char *)hash, DIGEST_SHA256_SIZE};
     return OK;

@@ -65,7 +65,7 @@ static status read_key(const struct json *jwk, struct arena *arena, struct key *
     key->id = arena_copy(arena, json_text(jwk, "kid"));
     key->algorithm = arena_copy(arena, json_text(jwk, "alg"));
     if (key->id.data == NULL || key->algorithm.data == NULL)
-        return FAIL(NULL, NOMEM, "no memory for a key");
+        return NO_MEMORY(NULL);
     if (is_rsa)
         return signature_key_create_rsa(first, second, NULL, &key->public_key);
     return signature_key_create_point(key->type, first, second, NULL, &key->public_key);
@@ -80,13 +80,13 @@ status jwks_create(const struct json *document, struct diag *diag, struct jwks *
                     JWKS_KEYS_MAX);
     struct jwks *set = mem_zalloc(sizeof *set);
     if (set == NULL)
-        return FAIL(diag, NOMEM, "no memory for a key set");
+        return NO_MEMORY(diag);
     arena_init(&set->arena, allocator_heap(), SET_BYTES_MAX);
     for (struct json_iter iter = json_iter(keys); json_next(&iter, NULL, &jwk);) {
         status result = read_key(jwk, &set->arena, &set->keys[set->count]);
         if (result.code == STATUS_NOMEM) {
             jwks_destroy(set);
-            return FAIL(diag, NOMEM, "no memory for a key set");
+            return NO_MEMORY(diag);
         }
         if (is_ok(result))
             set->count++;

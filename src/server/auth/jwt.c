@@ -46,7 +46,7 @@ static bool split(struct str token, struct str out[3])
 static status malformed(status cause, const char *part, struct diag *diag)
 {
     if (cause.code == STATUS_NOMEM)
-        return FAIL(diag, NOMEM, "no memory to read a token");
+        return NO_MEMORY(diag);
     return FAIL(diag, UNAUTHENTICATED, "the token's %s is malformed", part);
 }
 

@@ -341,7 +341,7 @@ static status read_groups(const struct jwt *jwt, const struct jwt_rules *rules, 
                     JWT_GROUPS_MAX);
     struct str *groups = ARENA_ARRAY(arena, struct str, listed + 1);
     if (groups == NULL)
-        return FAIL(diag, NOMEM, "no memory for the groups in a token");
+        return NO_MEMORY(diag);
     if (as_name(claim, rules, &name))
         TRY(qualify(rules, name, arena, diag, &groups[count++]));
     for (struct json_iter iter = json_iter(is_list ? claim : NULL);

@@ -101,7 +101,7 @@ status oidc_open(const char *setting, struct env *env, struct log *log, struct d
 {
     struct oidc *oidc = mem_zalloc(sizeof *oidc);
     if (oidc == NULL)
-        return FAIL(diag, NOMEM, "no memory for the identity providers");
+        return NO_MEMORY(diag);
     oidc->env = env;
     oidc->log = log;
     arena_init(&oidc->arena, allocator_heap(), SETTING_BYTES_MAX);
@@ -246,7 +246,7 @@ static struct kept_keys *fetch(struct oidc *oidc, const struct provider *provide
     const char *name = provider->issuer->rules.name;
     struct diag diag = {.count = 0};
     struct kept_keys *keys = mem_zalloc(sizeof *keys);
-    status result = keys == NULL ? FAIL(&diag, NOMEM, "no memory for a key set")
+    status result = keys == NULL ? NO_MEMORY(&diag)
                                  : oidc__fetch(provider->issuer, oidc->env, provider->transport,
                                                &diag, &keys->set);
     if (!is_ok(result)) {

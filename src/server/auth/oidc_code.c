@@ -72,9 +72,7 @@ status oidc_code_begin(struct oidc *oidc, const struct oidc_code_flow *flow, str
     TRY(buf_finish(&step.form, "the address of a login", diag));
     *out_url = arena_printf(arena, "%s%c%.*s", step.url, strchr(step.url, '?') == NULL ? '?' : '&',
                             STR_ARG(buf_view(&step.form)));
-    return out_url->data == NULL || challenge.data == NULL
-               ? FAIL(diag, NOMEM, "no memory for a URL")
-               : OK;
+    return out_url->data == NULL || challenge.data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static status redeem(struct step *step, struct str code, struct arena *arena, struct diag *diag,

@@ -108,7 +108,7 @@ static status discover(struct fetch *fetch, const char *member, struct diag *dia
     struct str named;
     struct str keys;
     if (url == NULL)
-        return FAIL(diag, NOMEM, "no memory for a URL");
+        return NO_MEMORY(diag);
     TRY(read_document(fetch, url, diag, &document));
     TRY(json_need_str(document, "issuer", url, diag, &named));
     TRY(json_need_str(document, member, url, diag, &keys));
@@ -120,7 +120,7 @@ static status discover(struct fetch *fetch, const char *member, struct diag *dia
     if (!oidc__is_safe_url(keys) || loses_tls)
         return FAIL(diag, INVALID, "the %s of %s is no https:// URL", member, url);
     *out_url = arena_copy(&fetch->arena, keys).data;
-    return *out_url == NULL ? FAIL(diag, NOMEM, "no memory for a URL") : OK;
+    return *out_url == NULL ? NO_MEMORY(diag) : OK;
 }
 
 status oidc__fetch(const struct oidc_issuer *issuer, struct env *env, struct transport *transport,
@@ -148,7 +148,7 @@ status oidc__endpoint(const struct oidc_issuer *issuer, struct env *env,
     arena_init(&fetch.arena, allocator_heap(), FETCH_BYTES_MAX);
     status result = discover(&fetch, member, diag, out);
     if (is_ok(result) && (*out = arena_copy(arena, str_from(*out)).data) == NULL)
-        result = FAIL(diag, NOMEM, "no memory for a URL");
+        result = NO_MEMORY(diag);
     arena_deinit(&fetch.arena);
     return result;
 }

@@ -78,7 +78,7 @@ static bool split_pair(struct str pair, struct str *out_key, struct str *out_val
 static status keep(struct str text, struct arena *arena, struct diag *diag, const char **out)
 {
     *out = arena_copy(arena, text).data;
-    return *out == NULL ? FAIL(diag, NOMEM, "no memory for the setting oidc") : OK;
+    return *out == NULL ? NO_MEMORY(diag) : OK;
 }
 
 /* NAME or TENANT/NAME. `cert~` begins the names of the holders of certificates. */
@@ -342,7 +342,7 @@ status oidc__setting_parse(const char *text, struct arena *arena, struct diag *d
     struct str rest = str_from(text);
     struct str one;
     if (setting.issuers == NULL)
-        return FAIL(diag, NOMEM, "no memory for the setting oidc");
+        return NO_MEMORY(diag);
     while (rest.size > 0 && str_split(&rest, ';', &one)) {
         struct oidc_issuer issuer = {.url = NULL};
         TRY(read_issuer(one, arena, diag, &issuer));

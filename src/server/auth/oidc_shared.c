@@ -105,7 +105,7 @@ static status url_of_tenant(const char *url, struct str tenant, struct arena *ar
     struct str place = place_of(url);
     int size = (int)(place.data - url + str_find(place, '/'));
     *out = arena_printf(arena, "%.*s/%.*s/v2.0", size, url, STR_ARG(tenant)).data;
-    return *out == NULL ? FAIL(diag, NOMEM, "no memory for the setting oidc") : OK;
+    return *out == NULL ? NO_MEMORY(diag) : OK;
 }
 
 /* A token has the URL of its own tenant, and discovery a pattern. */

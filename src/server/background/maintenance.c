@@ -421,7 +421,7 @@ status maintenance_open(struct env *env, struct node *node, const struct catalog
 {
     struct maintenance *maintenance = mem_zalloc(sizeof *maintenance);
     if (maintenance == NULL)
-        return FAIL(diag, NOMEM, "could not start table maintenance: no memory");
+        return NO_MEMORY(diag);
     maintenance->env = env;
     maintenance->node = node;
     maintenance->options = options;

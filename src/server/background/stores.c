@@ -88,12 +88,12 @@ static status open_secret(const struct stores *stores, const struct catalog_ware
     }
     struct str about = stores_about(arena, warehouse->name);
     if (about.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a secret: memory is exhausted");
+        return NO_MEMORY(diag);
     struct diag why = {.count = 0};
     status opened = seal_open(stores->keys == NULL ? &none : stores->keys, arena, about,
                               warehouse->secret, &why, &plain);
     if (opened.code == STATUS_NOMEM)
-        return FAIL(diag, NOMEM, "could not open a secret: memory is exhausted");
+        return NO_MEMORY(diag);
     if (!is_ok(opened))
         return FAIL(diag, DENIED,
                     "the credentials of warehouse %.*s cannot be used: %s; bring that key back, or "

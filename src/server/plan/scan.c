@@ -70,7 +70,7 @@ static status plan_window(const struct plan_input *input, const struct plan_wind
 {
     struct plan_scan *scan = ARENA_NEW(input->arena, struct plan_scan);
     if (scan == NULL)
-        return FAIL(input->diag, NOMEM, "could not plan a scan: memory budget exhausted");
+        return NO_MEMORY(input->diag);
     scan->input = input;
     scan->window = *window;
     arena_init(&scan->work, input->arena->allocator, WORK_BYTES_MAX);

@@ -115,7 +115,7 @@ static status add_file(struct buf *files, struct str folder, const char *name, s
     const struct tar_file file = {arena_printf(files->arena, TOP "%.*s%s", STR_ARG(folder), name),
                                   bytes};
     if (file.name.data == NULL)
-        return FAIL(diag, NOMEM, "could not make the bundle: memory is exhausted");
+        return NO_MEMORY(diag);
     if (bytes.size > 0)
         buf_append(files, &file, sizeof(file));
     return OK;

@@ -44,7 +44,7 @@ status older_create(struct records run, struct str node, double stuck_after_s, s
 {
     struct older *older = ARENA_NEW(arena, struct older);
     if (older == NULL)
-        return FAIL(diag, NOMEM, "could not read the samples of a node: memory is exhausted");
+        return NO_MEMORY(diag);
     older->log.note = take_note;
     older->sample = (struct gauges_sample){.node = node, .readings = older->readings};
     older->stuck_after_s = stuck_after_s;

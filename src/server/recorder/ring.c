@@ -125,7 +125,7 @@ static status read_part(struct env *env, struct env_file *file, uint64_t before,
     size_t size = u64_min(end - oldest, bytes_max);
     char *data = arena_zalloc(arena, size + 1);
     if (data == NULL)
-        return FAIL(diag, NOMEM, "could not read the recorder's file: memory is exhausted");
+        return NO_MEMORY(diag);
     for (size_t done = 0; done < size;) {
         uint64_t offset = (end - size + done) % RING_BYTES;
         size_t part = u64_min(size - done, RING_BYTES - offset);

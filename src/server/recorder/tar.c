@@ -46,14 +46,14 @@ static status compress_all(struct str plain, struct arena *arena, struct diag *d
 {
     z_stream stream = {.next_in = (const Bytef *)plain.data, .avail_in = (uInt)plain.size};
     if (deflateInit2(&stream, 3, Z_DEFLATED, GZIP_WINDOW_BITS, 8, Z_DEFAULT_STRATEGY) != Z_OK)
-        return FAIL(diag, NOMEM, "could not compress the archive: memory is exhausted");
+        return NO_MEMORY(diag);
     stream.avail_out = (uInt)deflateBound(&stream, plain.size);
     char *data = arena_alloc(arena, stream.avail_out);
     stream.next_out = (Bytef *)data;
     bool is_done = data != NULL && deflate(&stream, Z_FINISH) == Z_STREAM_END;
     *out = (struct str){data, stream.total_out};
     (void)deflateEnd(&stream);
-    return is_done ? OK : FAIL(diag, NOMEM, "could not compress the archive: memory is exhausted");
+    return is_done ? OK : NO_MEMORY(diag);
 }
 
 status tar_write(const struct tar_file *files, size_t count, uint64_t unix_s, struct arena *arena,
@@ -66,7 +66,7 @@ status tar_write(const struct tar_file *files, size_t count, uint64_t unix_s, st
         return FAIL(diag, TOO_LARGE, "the archive would be larger than 2 GiB");
     char *plain = arena_zalloc(arena, size);
     if (plain == NULL)
-        return FAIL(diag, NOMEM, "could not make the archive: memory is exhausted");
+        return NO_MEMORY(diag);
     for (size_t i = 0, at = 0; i < count; at += tar_size(files[i++].bytes.size))
         write_file(&files[i], unix_s, plain + at);
     return compress_all((struct str){plain, size}, arena, diag, out);

@@ -38,7 +38,7 @@ static status find_user(struct access_context *access)
     case PROOF_LISTENER:
     case PROOF_WORKER:
         access->user = joined(access->catalog.arena, STR("user:"), caller->user);
-        return access->user.data != NULL ? OK : FAIL(diag, NOMEM, "no memory for a user's name");
+        return access->user.data != NULL ? OK : NO_MEMORY(diag);
     case PROOF_BOOTSTRAP:
     case PROOF_RECOVERY:
         return FAIL(diag, UNAUTHENTICATED,
@@ -62,7 +62,7 @@ status access_find_subjects(struct access_context *access)
         has_memory = names[i + 2].data != NULL;
     }
     if (!has_memory)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user's groups");
+        return NO_MEMORY(access->catalog.diag);
     names[0] = access->user;
     names[1] = STR("everyone");
     TRY(access__subjects_collect(access, names, caller->group_count + 2));

@@ -55,7 +55,7 @@ status access_caller_decode(struct str bytes, struct arena *arena, struct diag *
     caller.group_count = (size_t)u64_min(count, ACCESS_GROUPS_MAX);
     struct str *groups = ARENA_ARRAY(arena, struct str, caller.group_count + 1);
     if (groups == NULL)
-        return FAIL(diag, NOMEM, "could not read the caller of a request: no memory");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < caller.group_count; i++)
         groups[i] = cursor_text(&in);
     if (in.failed || cursor_left(&in) != 0 || format != FORMAT || proof >= PROOF_COUNT ||

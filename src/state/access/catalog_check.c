@@ -119,7 +119,7 @@ static status check_list(struct check *check, const struct catalog_ident *ident,
     struct filter *filter = ARENA_NEW(check->access->catalog.arena, struct filter);
     struct access_object parent;
     if (filter == NULL)
-        return FAIL(check->access->catalog.diag, NOMEM, "could not check a list: no memory");
+        return NO_MEMORY(check->access->catalog.diag);
     TRY(find(check, ACCESS_NAMESPACE, ident, &parent));
     TRY(access_need(check->access, &parent, 0));
     ASSERT(parent.depth < ACCESS_DEPTH_MAX);

@@ -387,7 +387,7 @@ status access_check_updates(struct access_context *access, const struct access_o
                             .added = ARENA_ARRAY(access->catalog.arena, struct added,
                                                  u64_min(json_size(updates), ADDED_MAX) + 1)};
     if (commit.added == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "could not check a commit: no memory");
+        return NO_MEMORY(access->catalog.diag);
     if (object->exists) {
         TRY(access_held(access, object, &held));
         commit.privileges = held.privileges;

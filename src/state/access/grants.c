@@ -158,7 +158,7 @@ static status move_row(struct access_context *access, void *user, struct str res
     struct str copy = arena_copy(access->catalog.arena, value);
     struct edit edit;
     if (subject.data == NULL || copy.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "could not move grants: no memory");
+        return NO_MEMORY(access->catalog.diag);
     if (move->from != NULL && subject.size > 0)
         TRY(link(access, move->from, subject, false));
     if (move->to != NULL) {

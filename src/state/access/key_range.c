@@ -60,7 +60,7 @@ status access_keys_of(struct access_context *access, struct str key, struct str 
         range_end.size++; /* the key and a zero byte */
     }
     if (range_end.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "could not check a request: no memory");
+        return NO_MEMORY(access->catalog.diag);
     *out = range_of(key, range_end);
     return OK;
 }
@@ -186,8 +186,7 @@ static void escape(struct buf *out, struct str key, bool is_first)
 static status unescape(struct access_context *access, struct str text, struct str *out)
 {
     *out = percent_decode(access->catalog.arena, text);
-    return out->data == NULL ? FAIL(access->catalog.diag, NOMEM, "could not read a key: no memory")
-                             : OK;
+    return out->data == NULL ? NO_MEMORY(access->catalog.diag) : OK;
 }
 
 static struct str name_of(struct arena *arena, const struct access_object *keys)

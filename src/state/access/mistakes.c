@@ -74,7 +74,7 @@ static status find_similar(struct access_context *access, struct str provider, s
                                         STR_ARG(provider), forms[i][1], STR_ARG(name));
         bool is_told = false;
         if (other.data == NULL)
-            return FAIL(access->catalog.diag, NOMEM, "could not check a subject: no memory");
+            return NO_MEMORY(access->catalog.diag);
         TRY(is_in_use(access, other, &is_told));
         /* A suggestion reveals a subject, so it needs the right to list its grants (M1). */
         if (is_told)

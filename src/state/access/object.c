@@ -30,7 +30,7 @@ status access_warehouse(struct access_context *access, struct str name, struct a
     struct catalog_context *context = &access->catalog;
     struct catalog_warehouse *warehouse = ARENA_NEW(context->arena, struct catalog_warehouse);
     if (warehouse == NULL)
-        return FAIL(context->diag, NOMEM, "could not check a request: no memory");
+        return NO_MEMORY(context->diag);
     /* With the words of access__missing, so that a hidden warehouse looks like an absent one. */
     TRY(access__tell_doubt(access,
                            catalog_warehouse_get(context->view, context->arena, name,
@@ -51,7 +51,7 @@ status access_find(struct access_context *access, const struct access_object *in
     }
     uint64_t *path = ARENA_ARRAY(access->catalog.arena, uint64_t, wanted);
     if (path == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "could not check a request: no memory");
+        return NO_MEMORY(access->catalog.diag);
     if (kind == ACCESS_NAMESPACE)
         object.ident.name = STR("");
     TRY(catalog_lookup(&access->catalog, in->warehouse->id, catalog_kind(kind), &object.ident,

@@ -56,7 +56,7 @@ static status read_facts(const struct catalog_context *catalog, const struct job
     const struct json *stored = json_get(facts, "groups");
     struct str *groups = ARENA_ARRAY(catalog->arena, struct str, json_size(stored) + 1);
     if (groups == NULL)
-        return FAIL(catalog->diag, NOMEM, "could not read the groups of an owner: no memory");
+        return NO_MEMORY(catalog->diag);
     /* This proof is a name and nothing more. The owner has proved who it is at the definition. */
     *out = (struct access_caller){.proof = PROOF_CERTIFICATE,
                                   .user = str_from_pos(owner->user, strlen("user:")),

@@ -184,7 +184,7 @@ static status pretend(struct access_context *access, const struct json *body, st
         return FAIL(access->catalog.diag, INVALID, "\"groups\" is an array of at most %d groups",
                     ACCESS_GROUPS_MAX);
     if (names == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user's groups");
+        return NO_MEMORY(access->catalog.diag);
     for (size_t i = 0; i < count; i++) {
         struct str name = {"", 0};
         (void)json_as_str(json_at(groups, i), &name);

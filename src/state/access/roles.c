@@ -142,7 +142,7 @@ static status remove_grants(struct access_context *access, void *role, struct st
     object.ident.name = arena_copy(access->catalog.arena, on->ident.name);
     object.end = arena_copy(access->catalog.arena, on->end);
     if (object.ident.name.data == NULL || object.end.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "could not drop a role: no memory");
+        return NO_MEMORY(access->catalog.diag);
     TRY(access__grants_remove(access, &object, *(const struct str *)role, &grants));
     return access__grants_remove(access, &object, *(const struct str *)role, &forbids);
 }
@@ -195,7 +195,7 @@ static status collect(struct access_context *access, void *user, struct str subj
         struct membership pair = {arena_copy(access->catalog.arena, name_of(cursor_text(&in))),
                                   arena_copy(access->catalog.arena, subject)};
         if (pair.role.data == NULL || pair.member.data == NULL)
-            return FAIL(access->catalog.diag, NOMEM, "could not list the roles: no memory");
+            return NO_MEMORY(access->catalog.diag);
         buf_append(&listing->pairs, &pair, sizeof(pair));
     }
     return OK;

@@ -63,7 +63,7 @@ status access__subject_read(struct access_context *access, struct str text, stru
     struct str subject =
         arena_printf(access->catalog.arena, "%.*s:%.*s", STR_ARG(kind), STR_ARG(name));
     if (subject.data == NULL)
-        return FAIL(diag, NOMEM, "could not read a subject: no memory");
+        return NO_MEMORY(diag);
     if (subject.size > SUBJECT_SIZE_MAX)
         return FAIL(diag, INVALID, "a subject has at most %d bytes", SUBJECT_SIZE_MAX);
     *out = subject;
@@ -85,7 +85,7 @@ static status add(struct access_context *access, struct str name, size_t *capaci
         return FAIL(access->catalog.diag, DENIED, "a user can have at most %d groups and roles",
                     SUBJECTS_MAX);
     if (!ARENA_GROW(access->catalog.arena, access->subjects, access->subject_count, *capacity))
-        return FAIL(access->catalog.diag, NOMEM, "could not find a user's roles: no memory");
+        return NO_MEMORY(access->catalog.diag);
     access->subjects[access->subject_count++] = (struct access_subject){.name = name};
     return OK;
 }
@@ -156,7 +156,7 @@ static status add_group(struct access_context *access, void *user, struct str re
     struct str name =
         arena_printf(access->catalog.arena, "%.*s%.*s", STR_ARG(doubt->prefix), STR_ARG(rest));
     if (name.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user's groups");
+        return NO_MEMORY(access->catalog.diag);
     TRY(access__subject_decode(value, access->catalog.diag, &row));
     return access__subjects_have(access, name) ? OK : add_doubtful(access, doubt, name, &row);
 }
@@ -171,7 +171,7 @@ status access__subjects_add_doubtful(struct access_context *access)
         return OK;
     struct doubt doubt = {.prefix = arena_printf(arena, "group:%.*s~", (int)tilde, user.data)};
     if (doubt.prefix.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user's groups");
+        return NO_MEMORY(access->catalog.diag);
     buf_init(&doubt.all, arena, SIZE_MAX);
     buf_init(&doubt.roles, arena, SIZE_MAX);
     buf_append(&doubt.all, access->subjects, access->subject_count * sizeof(*access->subjects));

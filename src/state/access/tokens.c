@@ -89,7 +89,7 @@ status access_token_user(struct access_context *access)
                     "one with `tarn token create`");
     access->user = arena_copy(access->catalog.arena, token.user); /* it outlives the snapshot */
     access->expires_ms = token.expires_ms;
-    return access->user.data != NULL ? OK : FAIL(diag, NOMEM, "no memory for a user's name");
+    return access->user.data != NULL ? OK : NO_MEMORY(diag);
 }
 
 /* Leaves the object open. */
@@ -271,7 +271,7 @@ static status collect_user(struct access_context *access, void *users, struct st
     TRY(token_read(value, access->catalog.diag, &token));
     struct str user = arena_copy(access->catalog.arena, token.user);
     if (user.data == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for a user's name");
+        return NO_MEMORY(access->catalog.diag);
     buf_append(users, &user, sizeof(user));
     return OK;
 }

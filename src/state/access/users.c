@@ -323,7 +323,7 @@ static status keep_name(struct access_context *access, void *names, struct str n
     struct str copy = arena_copy(access->catalog.arena, name);
     (void)value;
     buf_append(names, &copy, sizeof(copy));
-    return copy.data != NULL ? OK : FAIL(access->catalog.diag, NOMEM, "no memory for a name");
+    return copy.data != NULL ? OK : NO_MEMORY(access->catalog.diag);
 }
 
 static int by_name(const void *left, const void *right)

@@ -143,7 +143,7 @@ status users_role_show(struct access_context *access, const struct users_request
     struct users_permission *all =
         ARENA_ARRAY(access->catalog.arena, struct users_permission, count + 1);
     if (all == NULL)
-        return FAIL(access->catalog.diag, NOMEM, "no memory for the permissions of a role");
+        return NO_MEMORY(access->catalog.diag);
     access__pieces_sort(pieces, count);
     for (size_t i = 0; i < count; i++) {
         const struct access_object keys = {.ident.name = pieces[i].first, .end = pieces[i].end};

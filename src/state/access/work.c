@@ -234,7 +234,7 @@ status access_check_pipeline(struct access_context *access, const void *user)
         (void)json_as_str(item, &topic);
         struct str name = pipeline_table_name(definition, topic, STR(""), arena);
         if (name.data == NULL)
-            return FAIL(access->catalog.diag, NOMEM, "could not check a pipeline: no memory");
+            return NO_MEMORY(access->catalog.diag);
         TRY(check_table(access, pipeline, name, false));
     }
     return OK;

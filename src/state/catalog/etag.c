@@ -37,7 +37,7 @@ status catalog__etag(struct catalog_context *context, uint64_t table_id,
         hash = (hash ^ UINT64_C(0x9e3779b97f4a7c15)) * UINT64_C(0xff51afd7ed558ccd);
     struct str etag = arena_printf(context->arena, "\"%016" PRIx64 "\"", hash);
     if (etag.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not build an ETag: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     *out = etag;
     return OK;
 }

@@ -272,7 +272,7 @@ static status await_replay(struct catalog_context *context,
     struct catalog_version *list =
         ARENA_ARRAY(context->arena, struct catalog_version, json_size(array) + 1);
     if (list == NULL)
-        return FAIL(context->diag, NOMEM, "could not replay an answer: memory is exhausted");
+        return NO_MEMORY(context->diag);
     struct json_iter iter = json_iter(array);
     const struct json *item = NULL;
     while (json_next(&iter, NULL, &item)) {

@@ -28,7 +28,7 @@ status catalog_levels_read(const struct json *array, const char *what, struct ar
     const struct json *level;
     size_t count = 0;
     if (levels == NULL)
-        return FAIL(diag, NOMEM, "could not read a name: memory is exhausted");
+        return NO_MEMORY(diag);
     if (!json_is_null(array) && !json_is(array, JSON_ARRAY))
         return FAIL(diag, INVALID, "%s must be an array of strings", what);
     while (json_next(&iter, NULL, &level))

@@ -51,9 +51,7 @@ static status token_make(struct catalog_context *context, const struct listing *
     buf_u32le(&bytes, crc32c(0, buf_view(&bytes)));
     TRY(buf_finish(&bytes, "a page token", context->diag));
     *out = base64url_encode(context->arena, bytes.data, bytes.size);
-    return out->data == NULL
-               ? FAIL(context->diag, NOMEM, "could not make a page token: memory is exhausted")
-               : OK;
+    return out->data == NULL ? NO_MEMORY(context->diag) : OK;
 }
 
 static bool token_is_of(struct str bytes, struct str head)
@@ -77,7 +75,7 @@ static status token_read(struct catalog_context *context, const struct listing *
     /* Only the spelling that token_make gives is a token. */
     struct str again = base64url_encode(context->arena, bytes.data, bytes.size);
     if (decoded.code == STATUS_NOMEM || again.data == NULL || head.failed == STATUS_NOMEM)
-        return FAIL(context->diag, NOMEM, "could not read a page token: memory is exhausted");
+        return NO_MEMORY(context->diag);
     if (!str_eq(again, token) || bytes.size > TOKEN_SIZE_MAX ||
         !token_is_of(bytes, buf_view(&head)))
         return FAIL(context->diag, INVALID,

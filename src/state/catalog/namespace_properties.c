@@ -52,7 +52,7 @@ static status list_make(struct catalog_context *context, size_t count, struct pr
     list.items = ARENA_ARRAY(context->arena, struct property, count + 1);
     list.sorted = ARENA_ARRAY(context->arena, struct sorted_property, count + 1);
     if (list.items == NULL || list.sorted == NULL)
-        return FAIL(context->diag, NOMEM, "could not read properties: memory is exhausted");
+        return NO_MEMORY(context->diag);
     *out = list;
     return OK;
 }
@@ -120,7 +120,7 @@ static status write_folder(struct catalog_context *context,
     if (warehouse->layout == LAYOUT_PLAIN) /* Apache Polaris also ends it with a slash */
         folder = arena_printf(context->arena, "%.*s/", STR_ARG(folder));
     if (folder.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not write properties: memory is exhausted");
+        return NO_MEMORY(context->diag);
     jw_put_str(w, "location", folder);
     return OK;
 }

@@ -152,7 +152,7 @@ OPERATION(operation__table_commit)
     size_t mark = kv_batch_mark(context->batch);
     struct catalog_commit *commit = ARENA_NEW(context->arena, struct catalog_commit);
     if (commit == NULL)
-        return FAIL(context->diag, NOMEM, "could not read a commit: memory is exhausted");
+        return NO_MEMORY(context->diag);
     TRY(operation__body(context, request, &body));
     TRY(operation__changes(context, body, "a table commit", &change));
     TRY(transaction__place(context, warehouse, &request->ident, change.requirements, &place, &id));

@@ -113,7 +113,7 @@ status outbox__delta_commits(struct catalog_context *context, uint32_t warehouse
         if ((row = json_get(row, "delta")) != NULL)
             result = ARENA_GROW(context->arena, *out, *out_count, capacity)
                          ? rows__read_struct(context, row, &delta_fields, &(*out)[(*out_count)++])
-                         : FAIL(context->diag, NOMEM, "could not read the outbox: no memory");
+                         : NO_MEMORY(context->diag);
     }
 out:
     kv_close(cursor);
@@ -205,7 +205,7 @@ static status read_undo_row(struct arena *arena, struct str key, struct str valu
         return FAIL(diag, CORRUPT, "an undo row is too short");
     struct str copy = arena_copy(arena, str_from_pos(value, 1));
     if (row == NULL || bytes == NULL || copy.data == NULL)
-        return FAIL(diag, NOMEM, "could not rebuild an older version: memory budget exhausted");
+        return NO_MEMORY(diag);
     memcpy(bytes, key.data, KEY_OBJECT_SIZE);
     memcpy(bytes + KEY_OBJECT_SIZE, key.data + rest, key.size - rest);
     row->key = (struct str){bytes, KEY_OBJECT_SIZE + key.size - rest};
@@ -281,7 +281,7 @@ static status read_delete_list(struct catalog_context *context, const struct jso
     size_t count = json_size(list);
     struct str *files = ARENA_ARRAY(context->arena, struct str, count + 1);
     if (files == NULL)
-        return FAIL(context->diag, NOMEM, "could not read the outbox: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     struct json_iter iter = json_iter(list);
     const struct json *value;
     for (size_t i = 0; json_next(&iter, NULL, &value); i++) {
@@ -370,7 +370,7 @@ status catalog_outbox_sizes(struct kv_reader *view, struct arena *arena, size_t 
     TRY(catalog_warehouse_list(view, arena, diag, &warehouses, &count));
     struct catalog_outbox_size *sizes = ARENA_ARRAY(arena, struct catalog_outbox_size, count + 1);
     if (sizes == NULL)
-        return FAIL(diag, NOMEM, "could not count the outbox: memory budget exhausted");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < count; i++) {
         sizes[i] = (struct catalog_outbox_size){warehouses[i].name, warehouses[i].id, 0};
         TRY(count_warehouse(&context, warehouses[i].id, max, &sizes[i].count));
@@ -397,7 +397,7 @@ status catalog_outbox_list(struct kv_reader *view, struct arena *arena, size_t m
     struct catalog_publish_job *jobs =
         ARENA_ARRAY(arena, struct catalog_publish_job, u64_min(total, max) + 1);
     if (jobs == NULL)
-        return FAIL(diag, NOMEM, "could not list the outbox: memory budget exhausted");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < size_count; i++) {
         if (sizes[i].count == 0)
             continue;

@@ -29,7 +29,7 @@ status catalog__metadata_path(struct catalog_context *context, struct str base, 
         arena_printf(context->arena, "%.*s/%05llu-%.*s%s.metadata.json", STR_ARG(base),
                      (unsigned long long)version, UUID_TEXT_SIZE, uuid, gzip ? ".gz" : "");
     if (path.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not name a metadata file: memory is exhausted");
+        return NO_MEMORY(context->diag);
     /* A location may be just short enough, and the names of its files too long for every store. */
     struct str canonical;
     TRY(catalog__location_canonical(context, path, &canonical));

@@ -337,7 +337,7 @@ status catalog_stream_open(struct kv_reader *reader, struct arena *arena,
     ASSERT(response->body == CATALOG_BODY_TABLE || response->body == CATALOG_BODY_VIEW);
     struct catalog_stream *stream = ARENA_NEW(arena, struct catalog_stream);
     if (stream == NULL)
-        return FAIL(diag, NOMEM, "could not open a document: memory budget exhausted");
+        return NO_MEMORY(diag);
     stream->plan = (struct stream_plan){.reader = reader,
                                         .arena = arena,
                                         .warehouse = response->warehouse,
@@ -374,7 +374,7 @@ status catalog_publish_open(struct kv_reader *reader, struct arena *arena,
     struct kv_reader *at = NULL;
     struct catalog_stream *stream = ARENA_NEW(arena, struct catalog_stream);
     if (stream == NULL)
-        return FAIL(diag, NOMEM, "could not open a document: memory budget exhausted");
+        return NO_MEMORY(diag);
     TRY(outbox__reader_at(reader, arena, version, diag, &at));
     TRY(check_version(at, arena, version, diag));
     stream->plan = (struct stream_plan){.reader = at,

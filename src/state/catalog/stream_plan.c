@@ -139,6 +139,6 @@ status stream_end(struct stream_plan *plan)
     if (plan->failed == STATUS_TOO_LARGE)
         return FAIL(plan->diag, TOO_LARGE, "the document's header is too large");
     if (plan->failed != STATUS_OK)
-        return FAIL(plan->diag, NOMEM, "could not plan a document: memory budget exhausted");
+        return NO_MEMORY(plan->diag);
     return OK;
 }

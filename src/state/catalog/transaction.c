@@ -191,7 +191,7 @@ static status tables_commit(struct catalog_context *context, const struct table_
         ARENA_ARRAY(context->arena, struct table__commit_request, count + 1);
     bool happened = false;
     if (list == NULL)
-        return FAIL(context->diag, NOMEM, "could not read a transaction: memory is exhausted");
+        return NO_MEMORY(context->diag);
     for (size_t i = 0; i < count; i++)
         list[i] = changes[i].change;
     TRY(has_happened(context, changes, list, count, &happened));
@@ -216,7 +216,7 @@ OPERATION(operation__transaction_commit)
         .await = ARENA_ARRAY(context->arena, struct catalog_version, count + 1),
         .commits = ARENA_ARRAY(context->arena, struct catalog_commit, count + 1)};
     if (changes == NULL || effects.await == NULL || effects.commits == NULL)
-        return FAIL(context->diag, NOMEM, "could not read a transaction: memory is exhausted");
+        return NO_MEMORY(context->diag);
     TRY(changes_read(context, warehouse, array, changes));
     if (count > 1)
         qsort(changes, count, sizeof(*changes), by_table);

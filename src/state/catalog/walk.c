@@ -37,7 +37,7 @@ status catalog__levels(struct catalog_context *context, uint32_t warehouse, uint
     }
     struct str *levels = ARENA_ARRAY(context->arena, struct str, count + 1);
     if (levels == NULL)
-        return FAIL(context->diag, NOMEM, "could not name a namespace: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     for (size_t i = 0; i < count; i++)
         levels[i] = upwards[count - 1 - i];
     *out = levels;

@@ -27,7 +27,7 @@ static status find_next(struct jobs_context *context, const struct jobs_definiti
     if (definition->schedule.size == 0 || definition->paused)
         return OK;
     if (zone == NULL)
-        return FAIL(context->diag, NOMEM, "could not look for the next time of a job: no memory");
+        return NO_MEMORY(context->diag);
     if (definition->time_zone.size > 0)
         TRY(context->zones.read(context->zones.self, definition->time_zone, context->arena,
                                 context->diag, &zone));

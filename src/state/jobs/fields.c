@@ -126,7 +126,7 @@ static status read_labels(const struct fields_reader *reader, const struct json 
         TRY(name_rule_check(is, "a label's value", reader->diag));
         struct str label = arena_printf(reader->arena, "%.*s=%.*s", STR_ARG(name), STR_ARG(is));
         if (label.data == NULL)
-            return FAIL(reader->diag, NOMEM, "could not read labels: no memory");
+            return NO_MEMORY(reader->diag);
         out->items[out->count++] = label;
     }
     return OK;

@@ -40,7 +40,7 @@ status gpu_links_read(const struct json *topology, struct arena *arena, struct d
     uint8_t *direct = ARENA_ARRAY(arena, uint8_t, count *count);
     uint8_t *paths = ARENA_ARRAY(arena, uint8_t, count *count);
     if (direct == NULL || paths == NULL)
-        return FAIL(diag, NOMEM, "could not read a topology: no memory");
+        return NO_MEMORY(diag);
     for (size_t at = 0; at < count * count; at++) {
         size_t a = at / count, b = at % count, back = b * count + a;
         if (!read_pair(json_at(json_at(links, a), b), json_at(json_at(ways, a), b), a == b,
@@ -232,5 +232,5 @@ status gpus_choose(const struct gpu_links *links, uint64_t free_set, size_t size
     }
     mem_free(search.scores);
     mem_free(search.divisions);
-    return has_memory ? OK : FAIL(diag, NOMEM, "could not choose GPUs: no memory");
+    return has_memory ? OK : NO_MEMORY(diag);
 }

@@ -390,7 +390,7 @@ status jobs_claim(struct jobs_context *context, struct str name, uint64_t sessio
     max = (size_t)u64_min(u64_min(max, JOBS_CLAIM_MAX), JOBS_RUNNING_MAX - worker.running);
     *out_tasks = ARENA_ARRAY(context->arena, struct jobs_task, max + 1);
     if (*out_tasks == NULL)
-        return FAIL(context->diag, NOMEM, "could not give out tasks: no memory");
+        return NO_MEMORY(context->diag);
     if (worker.draining)
         max = 0;
     TRY(give_some(&claim, max, *out_tasks, &count));

@@ -65,7 +65,7 @@ status jobs_list_parked_early(struct jobs_context *context, uint64_t *after, siz
     *out = ARENA_ARRAY(context->arena, struct jobs_task, count + 1);
     *out_count = 0;
     if (*out == NULL)
-        return FAIL(context->diag, NOMEM, "could not list tasks: no memory");
+        return NO_MEMORY(context->diag);
     for (size_t i = 0; i < count; i++) {
         struct jobs_task *task = &(*out)[*out_count];
         status read = rows__task(context, key_read_u64(keys[i], prefix.size), task);

@@ -18,7 +18,7 @@ static status join(struct jobs_context *context, struct str tenant, struct str *
 {
     struct str joined = arena_printf(context->arena, "%.*s~%.*s", STR_ARG(tenant), STR_ARG(*name));
     if (joined.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not store a name: no memory");
+        return NO_MEMORY(context->diag);
     *name = joined;
     return OK;
 }
@@ -62,7 +62,7 @@ status jobs_name_reserve(struct jobs_context *context, struct str *unique)
 {
     bool may = false;
     if (unique->data == NULL)
-        return FAIL(context->diag, NOMEM, "could not name a task: no memory");
+        return NO_MEMORY(context->diag);
     TRY(jobs_has_owners(context->view, context->diag, &may));
     return may ? join(context, STR(""), unique) : OK;
 }

@@ -323,7 +323,7 @@ static status collect(struct jobs_context *context, struct kv_cursor *cursor, si
             return OK;
         keys[*out_count] = arena_copy(context->arena, key);
         if (keys[(*out_count)++].data == NULL)
-            return FAIL(context->diag, NOMEM, "could not list rows of jobs: no memory");
+            return NO_MEMORY(context->diag);
     }
     return OK;
 }

@@ -196,7 +196,7 @@ static status begin(struct task_log *log)
     size_t count = 0;
     struct piece *piece = log->piece = ARENA_NEW(log->context->arena, struct piece);
     if (piece == NULL)
-        return FAIL(log->context->diag, NOMEM, "could not extend the log of a task: no memory");
+        return NO_MEMORY(log->context->diag);
     log->time_ms = log->task->started_ms;
     TRY(list_pieces(log->context, log->task->id, numbers, &count));
     if (count > 0)
@@ -274,7 +274,7 @@ status jobs_log_read(struct jobs_context *context, uint64_t id, struct jobs_line
     TRY(list_pieces(context, id, numbers, &count));
     *out = ARENA_ARRAY(context->arena, struct jobs_line, count * LINES_MAX + 1);
     if (piece == NULL || *out == NULL)
-        return FAIL(context->diag, NOMEM, "could not read the log of a task: no memory");
+        return NO_MEMORY(context->diag);
     *out_count = 0;
     for (size_t i = 0; i < count; i++) {
         TRY(read_piece(context, id, numbers[i], piece));

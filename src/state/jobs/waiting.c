@@ -44,7 +44,7 @@ static status survey_workers(struct jobs_context *context, const struct jobs_wor
             count_worker(out, work, shape, &workers[i]);
         if (is_ok(result) && count > 0 &&
             (after = arena_copy(context->arena, workers[count - 1].name)).data == NULL)
-            result = FAIL(context->diag, NOMEM, "could not look at the workers: no memory");
+            result = NO_MEMORY(context->diag);
     }
     arena_deinit(&arena);
     return result;

@@ -29,7 +29,7 @@ status kv_batch_create(struct arena *arena, struct kv_reader *base, struct diag 
 {
     struct kv_batch *batch = ARENA_NEW(arena, struct kv_batch);
     if (batch == NULL)
-        return FAIL(diag, NOMEM, "could not create a batch: memory budget exhausted");
+        return NO_MEMORY(diag);
     batch->arena = arena;
     kv__map_init(&batch->map);
     kv__row_reader_init(&batch->reader, &batch->map, base);
@@ -63,7 +63,7 @@ static status batch_set(struct kv_batch *batch, struct str key, struct str value
         node = new_node(batch, key);
     struct change *change = ARENA_NEW(batch->arena, struct change);
     if (node == NULL || change == NULL || value.data == NULL)
-        return FAIL(diag, NOMEM, "could not extend a batch: memory budget exhausted");
+        return NO_MEMORY(diag);
     *change = (struct change){batch->history, node, node->value, node->is_delete, is_new};
     batch->history = change;
     batch->change_count++;

@@ -42,7 +42,7 @@ status kv_inflight_create(struct allocator *allocator, struct diag *diag, struct
 {
     struct kv_inflight *inflight = allocator->alloc(allocator, sizeof(*inflight));
     if (inflight == NULL)
-        return FAIL(diag, NOMEM, "could not create the in-flight overlay: out of memory");
+        return NO_MEMORY(diag);
     *inflight = (struct kv_inflight){.allocator = allocator};
     kv__map_init(&inflight->map);
     kv__row_reader_init(&inflight->reader, &inflight->map, NULL);
@@ -149,7 +149,7 @@ status kv_inflight_add(struct kv_inflight *inflight, struct str payload, uint64_
     ASSERT(inflight->newest == NULL || index >= inflight->newest->index);
     TRY(kv_payload_open(payload, diag, &writes));
     if (!reserve_spares(inflight, writes.left))
-        return FAIL(diag, NOMEM, "could not keep an entry in flight: out of memory");
+        return NO_MEMORY(diag);
     while (is_ok(kv_payload_next(&writes, diag, &write, &found)) && found)
         add_write(inflight, &write, index);
     ASSERT(!found); /* this process has written the payload, so it can be read */

@@ -256,14 +256,14 @@ static status apply_write(struct allocator *allocator, const struct kv_write *wr
         if (old == NULL)
             return OK;
         if (!tree_remove(allocator, *root, write->key, &next))
-            return FAIL(diag, NOMEM, "could not apply a delete: out of memory");
+            return NO_MEMORY(diag);
     } else {
         struct row *row = row_new(allocator, write->key, write->value);
         next = row == NULL ? NULL : tree_put(allocator, *root, row);
         if (row != NULL)
             row_unref(allocator, row);
         if (next == NULL)
-            return FAIL(diag, NOMEM, "could not apply a put: out of memory");
+            return NO_MEMORY(diag);
         kv_digest_add(&meta->digest, write->key, write->value);
         meta->row_count++;
     }
@@ -391,7 +391,7 @@ static status mem_scan(struct kv_reader *self, struct arena *arena, struct str f
     struct str first = arena_copy(arena, from);
     struct str bound = arena_copy(arena, to);
     if (cursor == NULL || first.data == NULL || bound.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a scan: memory budget exhausted");
+        return NO_MEMORY(diag);
     *cursor = (struct mem_cursor){{&mem_cursor_ops}, snapshot_of(self)->root, first, bound, false};
     *out = &cursor->cursor;
     return OK;
@@ -413,7 +413,7 @@ static status mem_snapshot(struct kv_store *self, struct diag *diag, struct kv_s
     struct mem_store *store = store_of(self);
     struct mem_snapshot *snapshot = store->allocator->alloc(store->allocator, sizeof(*snapshot));
     if (snapshot == NULL)
-        return FAIL(diag, NOMEM, "could not open a snapshot: out of memory");
+        return NO_MEMORY(diag);
     snapshot->owner = store;
     snapshot->snapshot.reader.ops = &mem_reader_ops;
     snapshot->snapshot.close = mem_snapshot_close;
@@ -433,7 +433,7 @@ status mem_store_open(struct allocator *allocator, struct diag *diag, struct kv_
 {
     struct mem_store *store = allocator->alloc(allocator, sizeof(*store));
     if (store == NULL)
-        return FAIL(diag, NOMEM, "could not open a store in memory: out of memory");
+        return NO_MEMORY(diag);
     *store = (struct mem_store){
         .store = {.ops = &mem_store_ops}, .allocator = allocator, .lock = ATOMIC_FLAG_INIT};
     atomic_init(&store->open_snapshots, 0);

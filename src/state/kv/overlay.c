@@ -15,7 +15,7 @@ status kv_overlay_create(struct arena *arena, struct kv_reader *base, struct dia
 {
     struct kv_overlay *overlay = ARENA_NEW(arena, struct kv_overlay);
     if (overlay == NULL)
-        return FAIL(diag, NOMEM, "could not create an overlay: memory budget exhausted");
+        return NO_MEMORY(diag);
     overlay->arena = arena;
     kv__map_init(&overlay->map);
     kv__row_reader_init(&overlay->reader, &overlay->map, base);

@@ -124,7 +124,7 @@ static status row_scan(struct kv_reader *self, struct arena *arena, struct str f
     struct merge_cursor *m = ARENA_NEW(arena, struct merge_cursor);
     struct str bound = arena_copy(arena, to);
     if (m == NULL || bound.data == NULL)
-        return FAIL(diag, NOMEM, "could not open a scan: memory budget exhausted");
+        return NO_MEMORY(diag);
     struct row_path path;
     (void)kv__map_find(reader->map, from, &path);
     m->cursor.ops = &merge_ops;
@@ -155,7 +155,7 @@ status kv_prefix_end(struct arena *arena, struct str prefix, struct diag *diag, 
     }
     char *end = arena_alloc(arena, size);
     if (end == NULL)
-        return FAIL(diag, NOMEM, "could not bound a scan: memory budget exhausted");
+        return NO_MEMORY(diag);
     memcpy(end, prefix.data, size);
     end[size - 1] = (char)((unsigned char)end[size - 1] + 1);
     *out = (struct str){end, size};

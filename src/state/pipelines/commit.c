@@ -52,7 +52,7 @@ status pipelines_writer_of(struct catalog_context *catalog, struct jobs_context 
     if (is_ok(found) && task.is_endless) {
         struct pipelines_writer *writer = ARENA_NEW(catalog->arena, struct pipelines_writer);
         if (writer == NULL)
-            return FAIL(catalog->diag, NOMEM, "could not read a pipeline: no memory");
+            return NO_MEMORY(catalog->diag);
         *writer = (struct pipelines_writer){
             .context = {.catalog = catalog, .jobs = jobs}, .task = id, .fence = fence};
         found = find_pipeline(writer, &task);

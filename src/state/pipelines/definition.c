@@ -515,7 +515,7 @@ static status read_names(const struct reading *r, struct pipeline_definition *d)
             &(struct pipeline_definition){.table = STR(PIPELINE_TOPIC_MARK "_rejected")}, d->name,
             STR(""), r->arena);
     if (d->rejected_table.data == NULL)
-        return FAIL(r->diag, NOMEM, "could not read a pipeline: no memory");
+        return NO_MEMORY(r->diag);
     if (str_eq(d->rejected_table, d->table))
         return FAIL(r->diag, INVALID, "\"rejected-table\" and \"table\" must differ");
     return OK;

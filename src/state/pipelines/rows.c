@@ -268,7 +268,7 @@ status pipelines_list(struct pipelines_context *context, struct str **out, size_
             break;
         struct str name = arena_copy(catalog->arena, str_from_pos(key, prefix.size));
         if (name.data == NULL)
-            result = FAIL(catalog->diag, NOMEM, "could not list pipelines: no memory");
+            result = NO_MEMORY(catalog->diag);
         buf_append(&names, &name, sizeof(name));
     }
     kv_close(cursor);

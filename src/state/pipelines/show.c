@@ -229,7 +229,7 @@ static status write_warning(struct pipelines_context *context, const struct pipe
         struct str topic = STR("");
         (void)json_as_str(json_at(d->topics, i), &topic);
         if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
-            return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
+            return NO_MEMORY(context->catalog->diag);
         if (change.table.size > 0)
             TRY(tables__look(context, pipeline, &change));
         if (change.snapshot == CATALOG_NO_SNAPSHOT)

@@ -103,7 +103,7 @@ status spread__anew(struct pipelines_context *context, const struct pipelines_ro
     size_t count = loads.partition_count;
     struct weighed *order = ARENA_ARRAY(context->catalog->arena, struct weighed, count + 1);
     if (order == NULL)
-        return FAIL(context->catalog->diag, NOMEM, "could not spread partitions: no memory");
+        return NO_MEMORY(context->catalog->diag);
     for (size_t i = 0; i < count; i++)
         order[i] = (struct weighed){
             weight_of(pipeline, &loads.partitions[i], loads.usual, pipelines__now(context)), i};

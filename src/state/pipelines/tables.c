@@ -291,7 +291,7 @@ static status watch_again(struct pipelines_context *context, struct pipelines_ro
     struct pipelines_change named = {
         .table = pipeline_table_name(d, topic, table.source, context->catalog->arena)};
     if (named.table.data == NULL)
-        return FAIL(context->catalog->diag, NOMEM, "could not name a table: no memory");
+        return NO_MEMORY(context->catalog->diag);
     if (pipeline_has_table(d, named.table))
         TRY(tables__look(context, pipeline, &named));
     *out_is_same = named.id == table.id;
@@ -362,9 +362,7 @@ static status check(struct pipelines_context *context, const struct pipelines_ro
                                  "the table %.*s was rolled back: its current snapshot %" PRId64
                                  " lacks rows that the pipeline has written",
                                  STR_ARG(watched->table), now.snapshot);
-    return out_text->data != NULL
-               ? OK
-               : FAIL(context->catalog->diag, NOMEM, "could not check a table: no memory");
+    return out_text->data != NULL ? OK : NO_MEMORY(context->catalog->diag);
 }
 
 status tables__check(struct pipelines_context *context, const struct pipelines_row *pipeline,

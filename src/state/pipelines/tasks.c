@@ -54,7 +54,7 @@ status pipelines__block(struct pipelines_context *context, struct pipelines_row 
                         enum pipelines_question question, struct str topic, struct str text)
 {
     if (text.data == NULL)
-        return FAIL(context->catalog->diag, NOMEM, "could not block a pipeline: no memory");
+        return NO_MEMORY(context->catalog->diag);
     pipeline->question = question;
     pipeline->question_topic = topic;
     pipeline->question_text = str_cut(text, PIPELINES_TEXT_MAX);

@@ -392,7 +392,7 @@ status avro_open(struct arena *arena, struct str file, const struct avro_want *w
 {
     struct avro_reader *reader = ARENA_NEW(arena, struct avro_reader);
     if (reader == NULL)
-        return FAIL(diag, NOMEM, "could not read an Avro file: memory budget exhausted");
+        return NO_MEMORY(diag);
     reader->bytes = file;
     reader->wants = wants;
     reader->want_count = want_count;

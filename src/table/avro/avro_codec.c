@@ -79,7 +79,7 @@ static status unpack_deflate(struct str packed, struct arena *arena, struct buf 
     if (packed.size > INT_MAX)
         return damaged(diag, "deflate", "it is too large");
     if (state == NULL)
-        return FAIL(diag, NOMEM, "could not unpack an Avro block: no memory");
+        return NO_MEMORY(diag);
     isal_inflate_init(state);
     state->next_in = input.to;
     state->avail_in = (uint32_t)packed.size;
@@ -110,7 +110,7 @@ static status unpack_zstandard(struct str packed, struct buf *out, struct diag *
 {
     ZSTD_DCtx *context = ZSTD_createDCtx();
     if (context == NULL)
-        return FAIL(diag, NOMEM, "could not unpack an Avro block: no memory");
+        return NO_MEMORY(diag);
     status result = decompress_all(context, packed, out, diag);
     ZSTD_freeDCtx(context);
     return result;
@@ -211,7 +211,7 @@ static status deflate(struct isal_zstream *stream, unsigned char *work, struct s
     } input = {.from = plain.data};
     ASSERT(plain.size <= UINT32_MAX);
     if (stream == NULL || work == NULL)
-        return FAIL(diag, NOMEM, "could not pack an Avro block: no memory");
+        return NO_MEMORY(diag);
     isal_deflate_init(stream);
     stream->level = PACK_LEVEL;
     stream->level_buf = work;

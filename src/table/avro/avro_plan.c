@@ -30,7 +30,7 @@ static status new_plan(struct planner *planner, const struct avro_type *type,
     if (plan != NULL)
         plan->parts = ARENA_ARRAY(planner->arena, struct avro_plan *, type->part_count + 1);
     if (plan == NULL || plan->parts == NULL)
-        return FAIL(planner->diag, NOMEM, "could not read an Avro file: memory budget exhausted");
+        return NO_MEMORY(planner->diag);
     plan->type = type;
     plan->slot = AVRO_NO_SLOT;
     *out = plan;

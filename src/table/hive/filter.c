@@ -144,7 +144,7 @@ static status add(struct parser *parser, unsigned test, struct hive_clause **lis
     struct hive_clause *clause = ARENA_NEW(parser->arena, struct hive_clause);
 
     if (clause == NULL)
-        return FAIL(parser->diag, NOMEM, "no memory for a filter");
+        return NO_MEMORY(parser->diag);
     *clause = (struct hive_clause){.test = test, .next = *list};
     *list = clause;
     return OK;

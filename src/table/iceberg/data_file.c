@@ -274,7 +274,7 @@ static status copy_file(struct data_reader *reader, const struct manifest_entry 
     copy_partition(reader, &entry->partition, &copier, out);
     copy_lists(reader, entry, &copier, out);
     if (copier.failed)
-        return FAIL(diag, NOMEM, "could not read a manifest: memory budget exhausted");
+        return NO_MEMORY(diag);
     TRY(buf_finish(&reader->metrics, "the metrics of a file", diag));
     return buf_finish(&reader->values, "the values of a file", diag);
 }
@@ -373,7 +373,7 @@ status data_reader_open(struct arena *arena, struct str bytes, const struct mani
 {
     struct data_reader *reader = ARENA_NEW(arena, struct data_reader);
     if (reader == NULL)
-        return FAIL(diag, NOMEM, "could not read a manifest: memory budget exhausted");
+        return NO_MEMORY(diag);
     if (line->first_row_id < 0)
         return FAIL(diag, INVALID, "a manifest list has a negative first row id");
     reader->line = *line;

@@ -115,7 +115,7 @@ status manifest_list_open(struct arena *arena, struct str file, struct diag *dia
 {
     struct manifest_list *list = ARENA_NEW(arena, struct manifest_list);
     if (list == NULL)
-        return FAIL(diag, NOMEM, "could not read a manifest list: memory budget exhausted");
+        return NO_MEMORY(diag);
     TRY(avro_open(arena, file, list_wants, LIST_SLOTS, diag, &list->avro));
     *out = list;
     return OK;
@@ -208,7 +208,7 @@ static status open_manifest(struct arena *arena, struct str file, bool scans, st
     struct manifest *manifest = ARENA_NEW(arena, struct manifest);
     size_t slots = scans ? ENTRY_SLOTS : ENTRY_BASIC_SLOTS;
     if (manifest == NULL)
-        return FAIL(diag, NOMEM, "could not read a manifest: memory budget exhausted");
+        return NO_MEMORY(diag);
     manifest->scans = scans;
     TRY(avro_open(arena, file, entry_wants, slots, diag, &manifest->avro));
     *out = manifest;
@@ -322,7 +322,7 @@ status manifest_file_copy(struct arena *arena, const struct manifest_file *line,
     out->path = arena_copy(arena, line->path);
     out->partitions.bytes = arena_copy(arena, line->partitions.bytes);
     if (out->path.data == NULL || out->partitions.bytes.data == NULL)
-        return FAIL(diag, NOMEM, "could not read a manifest list: memory budget exhausted");
+        return NO_MEMORY(diag);
     return OK;
 }
 

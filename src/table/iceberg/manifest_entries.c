@@ -40,7 +40,7 @@ status manifest_writer_open(struct arena *arena, const struct manifest_head *hea
     if (writer != NULL)
         writer->ranges = ARENA_ARRAY(arena, struct part_range, head->spec->part_count);
     if (writer == NULL || writer->ranges == NULL)
-        return FAIL(diag, NOMEM, "could not write a manifest: memory budget exhausted");
+        return NO_MEMORY(diag);
     writer->head = *head;
     writer->arena = arena;
     writer->line = (struct manifest_file){.content = head->content,
@@ -182,7 +182,7 @@ static status put_partition(struct manifest_writer *writer, const struct data_fi
             return FAIL(diag, INVALID, "a value of the partition field %.*s is too wide",
                         STR_ARG(spec->parts[i].name));
         if (!widen(writer, i, &found.value))
-            return FAIL(diag, NOMEM, "could not write a manifest: memory budget exhausted");
+            return NO_MEMORY(diag);
     }
     return OK;
 }
@@ -409,7 +409,7 @@ static status make_summaries(struct manifest_writer *writer, struct diag *diag)
     struct manifest_summary *summaries =
         ARENA_ARRAY(writer->arena, struct manifest_summary, spec->part_count);
     if (summaries == NULL)
-        return FAIL(diag, NOMEM, "could not write a manifest: memory budget exhausted");
+        return NO_MEMORY(diag);
     if (has_disputed_order(writer))
         return OK;
     for (size_t i = 0; i < spec->part_count; i++) {

@@ -71,7 +71,7 @@ status manifest_spec_make(struct arena *arena, const struct table *table, int32_
     struct manifest_spec *made = ARENA_NEW(arena, struct manifest_spec);
     const struct spec *spec = table_find_spec(table, spec_id);
     if (made == NULL)
-        return FAIL(diag, NOMEM, "could not read a partition spec: memory budget exhausted");
+        return NO_MEMORY(diag);
     if (spec == NULL)
         return FAIL(diag, INVALID, "table metadata lacks partition spec %d", spec_id);
     TRY(bind_parts(arena, table, spec, diag, made));

@@ -66,9 +66,7 @@ static status read_bits(struct positions *set, struct cursor *at, uint64_t base,
     struct cursor bits = cursor_of(cursor_bytes(at, BITMAP_BYTES));
     if (at->failed)
         return damaged(diag, "it ends early");
-    return positions__add_bitmap(set, base >> 16, bits)
-               ? OK
-               : FAIL(diag, NOMEM, "could not read a bitmap of row positions: no memory");
+    return positions__add_bitmap(set, base >> 16, bits) ? OK : NO_MEMORY(diag);
 }
 
 static status read_runs(struct positions *set, struct cursor *at, uint64_t base, struct diag *diag)

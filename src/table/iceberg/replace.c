@@ -60,7 +60,7 @@ static status paths_init(struct paths *paths, const struct replace_file *files, 
     paths->sequences = ARENA_ARRAY(arena, int64_t, count);
     if (paths->slots == NULL || paths->found == NULL || paths->differs == NULL ||
         paths->sequences == NULL)
-        return FAIL(diag, NOMEM, "could not replace files: memory budget exhausted");
+        return NO_MEMORY(diag);
     bool all_known = true;
     for (size_t i = 0; i < count; i++) {
         size_t slot = slot_of(paths, files[i].path);
@@ -318,7 +318,7 @@ static status add_files(struct run *run, struct arena *arena)
     size_t count = run->request->added_count;
     bool *done = ARENA_ARRAY(arena, bool, count);
     if (done == NULL)
-        return FAIL(run->diag, NOMEM, "could not replace files: memory budget exhausted");
+        return NO_MEMORY(run->diag);
     for (size_t i = 0; i < count; i++)
         if (!done[i])
             TRY(add_alike(run, i, done));

@@ -39,7 +39,7 @@ status snapshot_writer_init(struct snapshot_writer *writer, const struct snapsho
     if (writer->first_row_id < 0)
         return FAIL(diag, INVALID, "the table's metadata lacks next-row-id");
     if (writer->folder.data == NULL)
-        return FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
+        return NO_MEMORY(diag);
     return OK;
 }
 
@@ -96,7 +96,7 @@ static status add_file(struct snapshot_writer *writer, const struct lake_file *f
                        struct diag *diag)
 {
     if (file->location.data == NULL)
-        return FAIL(diag, NOMEM, "could not write a snapshot: memory budget exhausted");
+        return NO_MEMORY(diag);
     buf_append(&writer->files, file, sizeof(*file));
     return buf_finish(&writer->files, "the files of a snapshot", diag);
 }

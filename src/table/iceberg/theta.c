@@ -98,7 +98,7 @@ status theta_init(struct theta *theta, struct arena *arena, struct diag *diag)
                             .order = arena_alloc(arena, COUNT_MAX * sizeof(uint64_t)),
                             .limit = no_limit};
     if (theta->slots == NULL || theta->order == NULL)
-        return FAIL(diag, NOMEM, "could not count distinct values: memory budget exhausted");
+        return NO_MEMORY(diag);
     return OK;
 }
 

@@ -173,7 +173,7 @@ static status read_shared_beginnings(struct cursor *cursor, struct arena *arena,
                                     out->count};
     struct str last = STR("");
     if (shared.items == NULL)
-        return FAIL(diag, NOMEM, "no memory for a page of a Parquet file");
+        return NO_MEMORY(diag);
     if (!read_differences(cursor, true, &shared) || !read_lengths_first(cursor, out))
         return damaged(diag);
     for (size_t i = 0; i < out->count; i++) {
@@ -187,7 +187,7 @@ static status read_shared_beginnings(struct cursor *cursor, struct arena *arena,
         }
         char *text = arena_alloc(arena, size + rest.size);
         if (text == NULL)
-            return FAIL(diag, NOMEM, "no memory for a page of a Parquet file");
+            return NO_MEMORY(diag);
         memcpy(text, last.data, size);
         memcpy(text + size, rest.data, rest.size);
         last = out->items[i].text = (struct str){text, size + rest.size};

@@ -50,7 +50,7 @@ static status guess_pages(const struct reader *reader, const struct parquet_chun
     char *bytes = arena_alloc(reader->arena, HEADER_BYTES);
     int64_t at = chunk->offset, end = chunk->offset + chunk->size_bytes;
     if (bytes == NULL)
-        return FAIL(reader->diag, NOMEM, "no memory for the header of a page");
+        return NO_MEMORY(reader->diag);
     *out = 1;
     for (int page = 0; page < 2 && at < end; page++) { /* a dictionary may come first */
         struct str read = {bytes, (size_t)i64_min(HEADER_BYTES, end - at)};

@@ -64,8 +64,7 @@ status position_file_write(struct str data_file, const struct positions *rows, s
     if (!writer.failed)
         add_rows(&writer, chunks, data_file, rows);
     const struct parquet_group group = {(int64_t)positions_count(rows), chunks};
-    status result = writer.failed ? FAIL(diag, NOMEM, "no memory to write position deletes")
-                                  : join(&group, arena, diag, out);
+    status result = writer.failed ? NO_MEMORY(diag) : join(&group, arena, diag, out);
     for (size_t i = 0; i < COUNTOF(chunks); i++)
         parquet_pages_destroy(&writer, chunks[i]);
     parquet_writer_deinit(&writer);

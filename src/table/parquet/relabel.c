@@ -145,7 +145,7 @@ status relabel_footer(struct arena *arena, const struct parquet_file *file,
     if (own != NULL)
         take_schema(&mover, own, schema);
     if (mover.no_memory)
-        return FAIL(diag, NOMEM, "no memory for the footer of a Parquet file");
+        return NO_MEMORY(diag);
     if (own == NULL || groups == NULL)
         return OK;
     list->parts = groups;

@@ -14,7 +14,7 @@ status scan_entries_open(struct scan_entries *entries, struct str bytes,
     *entries = (struct scan_entries){
         .spec = spec, .slots = ARENA_ARRAY(arena, struct scan_slot, spec->part_count + 1)};
     if (entries->slots == NULL)
-        return FAIL(diag, NOMEM, "could not read a manifest: memory budget exhausted");
+        return NO_MEMORY(diag);
     buf_init(&entries->key, arena, KEY_BYTES_MAX);
     return data_reader_open(arena, bytes, line, diag, &entries->reader);
 }

@@ -235,7 +235,7 @@ status scan_filter_manifest(const struct scan_filter *filter, struct scan_spec *
     struct scan_spec_filter *made = spec_filter(filter, spec);
     struct scan_range *ranges = ARENA_ARRAY(filter->arena, struct scan_range, spec->part_count + 1);
     if (made == NULL || ranges == NULL)
-        return FAIL(diag, NOMEM, "could not plan a scan: memory budget exhausted");
+        return NO_MEMORY(diag);
     size_t count = scan_manifest_ranges(spec, summaries, ranges);
     struct summaries known = {.ranges = ranges, .filter = made, .spec = spec, .count = count};
     *out = manifest_may(&known, filter->expr);
@@ -435,7 +435,7 @@ status scan_filter_make(const struct scan_binder *binder, const struct scan_expr
     struct scan_metric *metrics = ARENA_ARRAY(binder->arena, struct scan_metric, count + 1);
     size_t kept = 0;
     if (metrics == NULL)
-        return FAIL(binder->diag, NOMEM, "could not read a filter: memory budget exhausted");
+        return NO_MEMORY(binder->diag);
     for (size_t i = 0; i < count; i++)
         metrics[i].id = binder->predicates[i]->field->id;
     if (count > 1)

@@ -40,7 +40,7 @@ static status begin_spec(const struct spec *spec, struct arena *arena, struct di
     out->parts = ARENA_ARRAY(arena, struct scan_part, spec->field_count + 1);
     out->fields = ARENA_ARRAY(arena, struct avro_datum, SCAN_PARTS_MAX);
     if (out->parts == NULL || out->fields == NULL)
-        return FAIL(diag, NOMEM, "no memory to read a partition spec");
+        return NO_MEMORY(diag);
     return OK;
 }
 
@@ -66,7 +66,7 @@ status scan_specs_of(const struct table *table, struct arena *arena, struct diag
     *out = (struct scan_specs){ARENA_ARRAY(arena, struct scan_spec, table->spec_count + 1),
                                table->spec_count};
     if (out->items == NULL)
-        return FAIL(diag, NOMEM, "no memory to read a partition spec");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < table->spec_count; i++) {
         const struct spec *spec = &table->specs[i];
         TRY(begin_spec(spec, arena, diag, &out->items[i]));

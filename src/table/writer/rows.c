@@ -20,7 +20,7 @@ static status checked(const struct rows_batch *batch, status result, struct diag
         return result;
     if (diag != NULL)
         diag_reset(diag);
-    return FAIL(diag, NOMEM, "could not hold the rows for a table: out of memory");
+    return NO_MEMORY(diag);
 }
 
 /* --- the table --- */
@@ -154,7 +154,7 @@ status rows_create(const struct rows_options *options, struct diag *diag, struct
     struct allocator *heap = options->allocator != NULL ? options->allocator : allocator_heap();
     struct rows_batch *batch = heap->alloc(heap, sizeof(*batch));
     if (batch == NULL)
-        return FAIL(diag, NOMEM, "could not begin a batch of rows: out of memory");
+        return NO_MEMORY(diag);
     memset(batch, 0, sizeof(*batch));
     batch->options = *options;
     parquet_writer_init(&batch->writer, heap, PARQUET_ZSTD, 1);

@@ -136,7 +136,7 @@ static status find_partitions(struct compact_job *job, const struct scope *scope
         return job->rules.has_limits ? compact_find_changes(job, diag, out) : OK;
     struct scan_partitions *set = ARENA_NEW(&job->view.arena, struct scan_partitions);
     if (set == NULL)
-        return FAIL(diag, NOMEM, "no memory to plan a compaction");
+        return NO_MEMORY(diag);
     set->arena = &job->view.arena;
     *out = set;
     return scan_partitions_read(set, scope->partitions, &job->view.specs, diag);

@@ -53,7 +53,7 @@ status compact_find_changes(struct compact_job *job, struct diag *diag,
     struct table_scan scan;
     status result = OK;
     if (changes.found == NULL)
-        return FAIL(diag, NOMEM, "no memory for the partitions that have changed");
+        return NO_MEMORY(diag);
     changes.found->arena = &view->arena;
     if (job->rules.since_ms != 0)
         TRY(remote_table_history(job->task->remote, &job->table, &view->arena, diag,

@@ -79,7 +79,7 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
     TRY(tiers_open(arena, job->table.metadata, diag, &tiers));
     struct compact_file *files = ARENA_ARRAY(arena, struct compact_file, snapshot->file_count + 1);
     if (files == NULL)
-        return FAIL(diag, NOMEM, "no memory to plan a compaction");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < snapshot->file_count; i++) {
         const struct compact_source *source = &snapshot->files[i];
         struct counting counting = {source, &files[count],

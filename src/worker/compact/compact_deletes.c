@@ -111,7 +111,7 @@ static status read_batch(struct batch *batch, struct sink *sink, struct arena *a
     struct env *env = job->task->env;
     struct str folder = compact_scratch(job, "deletes", arena);
     if (folder.data == NULL)
-        return FAIL(diag, NOMEM, "no memory to read delete files");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < batch->count; i++)
         batch->files[i].path = arena_printf(arena, "%s/%zu.parquet", folder.data, i);
     TRY(env->ops->mkdir(env, folder.data, diag));

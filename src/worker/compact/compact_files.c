@@ -24,7 +24,7 @@ status compact_name_file(struct compact_job *job, const char *ending, struct are
         arena, "compact-%" PRIu64 "-%" PRIu64 "-%05" PRIu64 "-%08x.%s", fence->task, fence->fence,
         (uint64_t)atomic_fetch_add(&job->files_named, 1), chance, ending);
     *out = table_new_file(job->table.metadata, STR(""), name, arena);
-    return out->data == NULL ? FAIL(diag, NOMEM, "no memory to name a data file") : OK;
+    return out->data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static status read_local_range(struct env *env, const char *path, int64_t offset, int64_t wanted,
@@ -34,7 +34,7 @@ static status read_local_range(struct env *env, const char *path, int64_t offset
     char *tail = arena_alloc(arena, (size_t)wanted);
     size_t got = 0;
     if (tail == NULL)
-        return FAIL(diag, NOMEM, "no memory to read a footer");
+        return NO_MEMORY(diag);
     TRY(env->ops->file_open(env, path, 0, diag, &file));
     status result =
         env->ops->file_read(env, file, (uint64_t)offset, tail, (size_t)wanted, diag, &got);
@@ -176,7 +176,7 @@ status compact_fetch(const struct compact_job *job, struct str path, uint64_t si
     struct arena arena;
     struct str location;
     if (to.data == NULL)
-        return FAIL(diag, NOMEM, "no memory to fetch a file");
+        return NO_MEMORY(diag);
     TRY(worker_task_check(job->task, diag));
     arena_init(&arena, allocator_heap(), 1 << 20);
     status result = remote_table_file(&job->table, &arena, path, diag, &location);
@@ -213,7 +213,7 @@ static status open_engine(struct compact_job *job, struct diag *diag)
         return OK;
     struct str spill = arena_printf(task->arena, "%s/spill", task->scratch);
     if (spill.data == NULL)
-        return FAIL(diag, NOMEM, "no memory to open the data engine");
+        return NO_MEMORY(diag);
     struct engine_options options = {.threads = count_threads(task),
                                      .memory_bytes = task->memory_bytes,
                                      .scratch = spill.data,

@@ -163,8 +163,7 @@ static status commit_batch(struct batch *batch, struct diag *diag)
 static status save_spent(struct compact_job *job, struct arena *arena, struct diag *diag)
 {
     struct str text = arena_printf(arena, "{\"spent-bytes\":%" PRIu64 "}", job->report.spent_bytes);
-    return text.data == NULL ? FAIL(diag, NOMEM, "no memory for a checkpoint")
-                             : worker_task_checkpoint(job->task, text, diag);
+    return text.data == NULL ? NO_MEMORY(diag) : worker_task_checkpoint(job->task, text, diag);
 }
 
 /* Runs some groups, then commits them. */

@@ -83,7 +83,7 @@ static status note_deletes(struct compact_job *job, const struct compact_group *
     }
     arena_deinit(&noting.name);
     TRY(noting.checked);
-    return noting.has_room ? OK : FAIL(diag, NOMEM, "no memory for the plan of a compaction");
+    return noting.has_room ? OK : NO_MEMORY(diag);
 }
 
 static int by_hash(const void *left, const void *right)

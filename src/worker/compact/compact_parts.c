@@ -60,7 +60,7 @@ static status read_refused(struct compact_job *job, const struct json *result, s
         !json_as_str(json_get(first, "why"), &refused.why))
         return OK;
     if (!ARENA_GROW(job->task->arena, job->refused, job->refused_count, job->refused_room))
-        return FAIL(diag, NOMEM, "no memory for the result of a part");
+        return NO_MEMORY(diag);
     job->refused[job->refused_count++] = refused;
     job->report.refused_files -= job->report.refused_files > 0;
     return OK;
@@ -179,7 +179,7 @@ static status load(struct compact_job *job, struct diag *diag, struct whole *out
                           .ids = ARENA_ARRAY(job->task->arena, uint64_t, json_size(list)),
                           .failure = STR("")};
     if (out->ids == NULL)
-        return FAIL(diag, NOMEM, "no memory for the parts of a compaction");
+        return NO_MEMORY(diag);
     while (json_next(&iter, NULL, &id))
         out->count += json_as_u64(id, &out->ids[out->count]);
     (void)json_as_u64(json_get(checkpoint, "since-ms"), &out->since_ms);

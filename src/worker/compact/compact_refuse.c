@@ -44,7 +44,7 @@ static status refuse(struct compact_job *job, const struct compact_source *sourc
     if (refused.path.data == NULL || refused.why.data == NULL ||
         !arena_grow(arena, (void **)&job->refused, sizeof refused, job->refused_count,
                     &job->refused_room))
-        return FAIL(diag, NOMEM, "no memory to tell which files stay as they are");
+        return NO_MEMORY(diag);
     job->refused[job->refused_count++] = refused;
     if (job->refused_count <= COMPACT_REFUSED_SHOWN)
         worker_task_log(job->task, LOG_WARN, "%.*s stays as it is: %s", STR_ARG(refused.path), why);
@@ -76,7 +76,7 @@ static status refuse_duplicates(struct compact_job *job, struct diag *diag)
     arena_init(&arena, allocator_heap(), SIZE_MAX);
     struct named *all = ARENA_ARRAY(&arena, struct named, snapshot->file_count + 1);
     if (all == NULL)
-        result = FAIL(diag, NOMEM, "no memory to plan a compaction");
+        result = NO_MEMORY(diag);
     for (size_t i = 0; i < snapshot->file_count && all != NULL; i++)
         all[i] = (struct named){str_hash(snapshot->files[i].path), &snapshot->files[i]};
     if (all != NULL)
@@ -265,7 +265,7 @@ status compact_judge(struct compact_job *job, const struct compact_group *group,
     if (*out_all)
         return OK;
     if (trial.why == NULL)
-        return FAIL(diag, NOMEM, "no memory to look at files");
+        return NO_MEMORY(diag);
     status result = try_files(&trial, &other);
     if (!is_ok(result)) {
         *diag = other;

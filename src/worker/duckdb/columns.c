@@ -112,7 +112,7 @@ static status parse_part(struct arena *arena, const struct json *json, const cha
 {
     struct str key = arena_printf(arena, "%s-id", part);
     if (key.data == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     out->name = str_from(part);
     TRY(json_need_i32(json, key.data, "a list or map of the schema", diag, &out->id));
     return parse_type(arena, json_get(json, part), depth + 1, diag, out);

@@ -32,7 +32,7 @@ static status set_options(const struct library *library, void *config, struct ar
     struct str memory = arena_printf(arena, "%lluB", (unsigned long long)memory_bytes);
     struct str count = arena_printf(arena, "%u", threads);
     if (memory.data == NULL || count.data == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     const struct {
         const char *name, *value;
     } settings[] = {
@@ -64,7 +64,7 @@ static status open_database(struct engine *engine, const struct engine_options *
     char *error = NULL;
     status result = OK;
     if (library->create_config(&config) != 0)
-        result = FAIL(diag, NOMEM, "out of memory");
+        result = NO_MEMORY(diag);
     if (is_ok(result))
         result = set_options(library, config, &arena, options, diag);
     if (is_ok(result) && library->open_ext(NULL, &engine->database, config, &error) != 0) {
@@ -126,7 +126,7 @@ status engine_open(const struct engine_options *options, struct diag *diag, stru
 {
     struct engine *engine = mem_zalloc(sizeof *engine);
     if (engine == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     engine->memory_bytes = memory_limit(options);
     engine->threads = options->threads == 0 ? 1 : options->threads;
     status result = library_load(&engine->library, options->library, diag);

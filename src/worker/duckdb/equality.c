@@ -60,7 +60,7 @@ static status look_at_deletes(struct equality *e, const struct engine_equality *
     size_t all = e->rewrite->equality_count, count = 0;
     struct engine_input *inputs = ARENA_ARRAY(e->arena, struct engine_input, all);
     if (inputs == NULL)
-        return FAIL(e->diag, NOMEM, "out of memory");
+        return NO_MEMORY(e->diag);
     for (size_t i = 0; i < all; i++) {
         const struct engine_equality *one = &e->rewrite->equalities[i];
         if (same_keys(first, one))
@@ -147,7 +147,7 @@ status equality_apply(struct engine *engine, const struct engine_rewrite *rewrit
     struct equality e = {engine, rewrite, table, files, sources, arena, diag};
     struct positions **dropped = ARENA_ARRAY(arena, struct positions *, files->count);
     if (dropped == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < rewrite->equality_count; i++) {
         bool is_new = true;
         for (size_t j = 0; j < i && is_new; j++)

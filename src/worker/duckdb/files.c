@@ -190,7 +190,7 @@ static status prepare(struct look *look, const struct engine_input *inputs)
     buf_init(&look->signature, look->arena, SQL_BYTES_MAX);
     if (look->by_path == NULL || look->groups == NULL || look->signatures == NULL ||
         look->elements == NULL)
-        return FAIL(look->diag, NOMEM, "out of memory");
+        return NO_MEMORY(look->diag);
     for (size_t i = 0; i < look->count; i++)
         look->by_path[i].input = &inputs[i];
     qsort(look->by_path, look->count, sizeof *look->by_path, by_path);

@@ -155,7 +155,7 @@ static status find_sort_keys(struct arena *arena, struct str order, const struct
     TRY(json_need_array(json, "fields", "a sort order", diag, &fields));
     struct order_key *keys = ARENA_ARRAY(arena, struct order_key, json_size(fields) + 1);
     if (keys == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     struct json_iter iter = json_iter(fields);
     while (json_next(&iter, NULL, &field))
         TRY(add_sort_key(arena, field, table, diag, keys, out_count));
@@ -204,7 +204,7 @@ static status read_sample(struct engine *engine, struct buf *sql, struct arena *
         for (size_t i = 0; i < columns && is_ok(result); i++) {
             keys[i][count] = arena_copy(arena, engine__str(&rows, i));
             if (keys[i][count].data == NULL)
-                result = FAIL(diag, NOMEM, "out of memory");
+                result = NO_MEMORY(diag);
         }
         count++;
     }
@@ -240,7 +240,7 @@ static status prepare_curve(struct engine *engine, const struct engine_rewrite *
     for (size_t i = 0; i < columns; i++) {
         keys[i] = ARENA_ARRAY(arena, struct str, SAMPLE_ROWS);
         if (keys[i] == NULL || curve == NULL)
-            return FAIL(diag, NOMEM, "out of memory");
+            return NO_MEMORY(diag);
     }
     curve->columns = columns;
     curve->cell_bits = (unsigned)u64_min(CELL_BITS, 64 / columns);
@@ -321,7 +321,7 @@ status order_keys(struct engine *engine, const struct engine_rewrite *rewrite,
         return find_sort_keys(arena, rewrite->sort_order, scan->table, diag, out, out_count);
     struct order_key *key = ARENA_NEW(arena, struct order_key);
     if (key == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     TRY(prepare_curve(engine, rewrite, scan, arena, diag));
     buf_init(&sql, arena, SQL_BYTES_MAX);
     buf_str(&sql, STR("tarn_curve("));

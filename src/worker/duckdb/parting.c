@@ -110,10 +110,10 @@ status parting_begin(struct engine *engine, const struct engine_parting *parting
         p.places[i] = ARENA_ARRAY(arena, uint32_t, scan->files->files[i].rows + 1);
         sources[i].places = p.places[i];
         if (p.places[i] == NULL)
-            return FAIL(diag, NOMEM, "out of memory");
+            return NO_MEMORY(diag);
     }
     if (p.places == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     TRY(find_places(&p, arena));
     *out_places = p.place_count;
     return fill_table(&p, arena);

@@ -61,7 +61,7 @@ static status write_scan(const struct files *files, struct arena *arena, struct 
                               .sources = ARENA_ARRAY(arena, struct engine_source, files->count),
                               .row_bits = SCAN_ROW_BITS};
     if (scan.sources == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < files->count; i++) {
         const struct column *root = &files->files[i].group->root;
         if (project_place(root, FILE_PATH_ID) < 0 || project_place(root, POS_ID) < 0)

@@ -255,7 +255,7 @@ static status encode_again(struct result *result)
     struct str path = arena_printf(job->arena, "%s/again.parquet", job->rewrite->folder);
     struct buf sql = statement(job, "COPY (SELECT ");
     if (path.data == NULL)
-        return FAIL(job->diag, NOMEM, "out of memory");
+        return NO_MEMORY(job->diag);
     rewrite__names(job, true, &sql);
     buf_str(&sql, STR(" FROM ("));
     for (size_t at = 0; at < result->count; at++) {
@@ -318,7 +318,7 @@ static status take_files(struct result *result, const struct json *answer,
     result->paths = ARENA_ARRAY(job->arena, const char *, json_size(names) + 1);
     result->files = ARENA_ARRAY(job->arena, struct parquet_file, json_size(names) + 1);
     if (result->paths == NULL || result->files == NULL)
-        return FAIL(job->diag, NOMEM, "out of memory");
+        return NO_MEMORY(job->diag);
     for (struct json_iter iter = json_iter(names); json_next(&iter, NULL, &name);)
         TRY(add_file(result, name));
     TRY(relabel_files(result, out_are_good));
@@ -358,7 +358,7 @@ static status prepare(struct program_work *work)
     struct buf sql = statement(job, "COPY (SELECT ");
     work->folder = arena_printf(job->arena, "%s/program", job->rewrite->folder);
     if (model.data == NULL || work->folder.data == NULL)
-        return FAIL(job->diag, NOMEM, "out of memory");
+        return NO_MEMORY(job->diag);
     job->scan.row_bits = SCAN_ROW_BITS;
     rewrite__names(job, true, &sql);
     buf_str(&sql, STR(" FROM ("));

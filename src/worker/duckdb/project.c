@@ -112,7 +112,7 @@ static status write_struct(struct projector *p, const struct column *to, const s
         struct str part =
             arena_printf(p->arena, "struct_extract_at(%.*s, %td)", STR_ARG(value), place + 1);
         if (part.data == NULL)
-            return FAIL(p->diag, NOMEM, "out of memory");
+            return NO_MEMORY(p->diag);
         TRY(write_value(p, field, &from->children[place], part, depth + 1));
     }
     buf_str(p->sql, STR(") END"));
@@ -125,7 +125,7 @@ static status write_list(struct projector *p, const struct column *to, const str
     ASSERT(to->child_count == 1 && from->child_count == 1);
     struct str element = arena_printf(p->arena, "x%u", depth);
     if (element.data == NULL)
-        return FAIL(p->diag, NOMEM, "out of memory");
+        return NO_MEMORY(p->diag);
     buf_printf(p->sql, "list_transform(%.*s, lambda x%u: ", STR_ARG(value), depth);
     TRY(write_value(p, &to->children[0], &from->children[0], element, depth + 1));
     buf_byte(p->sql, ')');
@@ -139,7 +139,7 @@ static status write_map(struct projector *p, const struct column *to, const stru
     struct str key = arena_printf(p->arena, "struct_extract_at(x%u, 1)", depth);
     struct str content = arena_printf(p->arena, "struct_extract_at(x%u, 2)", depth);
     if (key.data == NULL || content.data == NULL)
-        return FAIL(p->diag, NOMEM, "out of memory");
+        return NO_MEMORY(p->diag);
     buf_printf(p->sql,
                "map_from_entries(list_transform(map_entries(%.*s), lambda x%u: struct_pack(k := ",
                STR_ARG(value), depth);
@@ -199,7 +199,7 @@ status project_field(struct arena *arena, const struct column *field, const stru
     if (place >= 0) {
         struct str value = arena_printf(arena, "c%td", place);
         if (value.data == NULL)
-            return FAIL(diag, NOMEM, "out of memory");
+            return NO_MEMORY(diag);
         return write_value(&p, field, &file->children[place], value, 0);
     }
     const struct json *value = NULL;

@@ -331,7 +331,7 @@ static status write_files(struct rewrite_job *job, size_t place, const char *fol
     for (size_t i = 0; i < count; i++) {
         out->paths[i] = arena_printf(job->arena, "%s/all-%zu.parquet", folder, i).data;
         if (out->paths[i] == NULL)
-            return FAIL(job->diag, NOMEM, "out of memory");
+            return NO_MEMORY(job->diag);
     }
     struct early_sync early;
     if (job->rewrite->syncs_early)
@@ -361,7 +361,7 @@ static status write_place(struct rewrite_job *job, size_t place, uint64_t first,
     struct written written = {.job = job};
     struct str folder = arena_printf(job->arena, "%s/%zu", rewrite->folder, place);
     if (folder.data == NULL)
-        return FAIL(job->diag, NOMEM, "out of memory");
+        return NO_MEMORY(job->diag);
     TRY(env->ops->mkdir(env, folder.data, job->diag));
     TRY(write_files(job, place, folder.data, &written));
     if (written.count == 0)
@@ -386,7 +386,7 @@ static status add_outputs(struct rewrite_job *job, size_t place, const struct en
     if (count > job->output_capacity) {
         struct engine_output *grown = ARENA_ARRAY(job->arena, struct engine_output, count * 2);
         if (grown == NULL)
-            return FAIL(job->diag, NOMEM, "out of memory");
+            return NO_MEMORY(job->diag);
         if (out->output_count > 0)
             memcpy(grown, job->outputs, out->output_count * sizeof *grown);
         out->outputs = job->outputs = grown;
@@ -397,7 +397,7 @@ static status add_outputs(struct rewrite_job *job, size_t place, const struct en
         output.path = arena_copy(job->arena, output.path);
         output.place = place;
         if (output.path.data == NULL)
-            return FAIL(job->diag, NOMEM, "out of memory");
+            return NO_MEMORY(job->diag);
         job->outputs[out->output_count++] = output;
     }
     ASSERT(out->output_count <= job->output_capacity);

@@ -90,7 +90,7 @@ status slices_run(struct engine *engine, size_t count, slices_write *write, void
                       .diag = diag};
     ASSERT(count > 1 && count <= SLICES_MAX);
     if (writers == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     status result = engine__set_threads(engine, 1, diag);
     for (size_t i = 0; i < count && is_ok(result); i++) {
         writers[i].task.run = write_one;

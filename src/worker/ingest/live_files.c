@@ -43,7 +43,7 @@ status live_files_open(struct worker_task *task, uint64_t memory_bytes, struct d
 {
     struct live_files *rows = mem_alloc(sizeof *rows);
     if (rows == NULL)
-        return FAIL(diag, NOMEM, "no memory to read a table");
+        return NO_MEMORY(diag);
     *rows = (struct live_files){
         .task = task, .allocator = {take_memory, give_memory}, .memory_bytes = memory_bytes};
     arena_init(&rows->arena, &rows->allocator, memory_bytes);

@@ -124,10 +124,10 @@ static status read_base(struct expiry *expiry, struct diag *diag, bool *out_know
 static status take(struct expiry *expiry, const struct data_entry *entry, struct diag *diag)
 {
     if (!ARENA_GROW(&expiry->arena, expiry->files, expiry->file_count, expiry->file_room))
-        return FAIL(diag, NOMEM, "could not list expired files: no memory");
+        return NO_MEMORY(diag);
     struct str path = arena_copy(&expiry->arena, entry->file.path);
     if (path.data == NULL)
-        return FAIL(diag, NOMEM, "could not list expired files: no memory");
+        return NO_MEMORY(diag);
     expiry->files[expiry->file_count++] =
         (struct replace_file){.path = path, .sequence_number = entry->sequence_number};
     expiry->rows += (uint64_t)entry->file.record_count;

@@ -63,7 +63,7 @@ static status post(struct search *search, const char *route, struct str body, st
 {
     struct str path = arena_printf(arena, "/tasks/%" PRIu64 "/%s", search->task->fence.task, route);
     if (path.data == NULL || body.data == NULL)
-        return FAIL(search->diag, NOMEM, "could not make a request: no memory");
+        return NO_MEMORY(search->diag);
     TRY(worker_task_check(search->task, search->diag));
     return remote_manage(search->task->remote, "POST", path, body, arena, search->diag, out);
 }
@@ -85,7 +85,7 @@ static status add_source(struct search *search, const struct json *json)
     file.location = arena_copy(search->task->arena, file.location);
     if (file.location.data == NULL ||
         !ARENA_GROW(search->task->arena, sources->items, sources->count, sources->capacity))
-        return FAIL(search->diag, NOMEM, "could not keep the names of snapshots: no memory");
+        return NO_MEMORY(search->diag);
     sources->items[sources->count++] = file;
     return OK;
 }

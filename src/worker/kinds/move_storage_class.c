@@ -385,7 +385,7 @@ status worker_move_storage_class(struct worker_task *task, struct diag *diag)
 {
     struct mover *mover = ARENA_NEW(task->arena, struct mover);
     if (mover == NULL)
-        return FAIL(diag, NOMEM, "could not move files: no memory");
+        return NO_MEMORY(diag);
     mover->task = task;
     mover->dry_run = property_flag(task->input, "dry-run", false);
     TRY(remote_table_named(task->input, diag, &mover->table));

@@ -52,7 +52,7 @@ static status found(struct file_check *check, const struct file_fault *fault, st
                               arena_copy(arena, str_cut(fault->what, TEXT_BYTES_SHOWN)),
                               arena_copy(arena, verify->needed_by)};
     if (problem.path.data == NULL || problem.what.data == NULL || problem.needed_by.data == NULL)
-        return FAIL(diag, NOMEM, "could not verify a table: no memory");
+        return NO_MEMORY(diag);
     verify->problems[verify->problem_count - 1] = problem;
     return OK;
 }

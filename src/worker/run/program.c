@@ -280,7 +280,7 @@ static status environment(const struct program *program, struct diag *diag,
     out[count] = NULL;
     for (size_t i = 0; i < count; i++)
         if (out[i] == NULL)
-            return FAIL(diag, NOMEM, "could not start a program: no memory");
+            return NO_MEMORY(diag);
     return buf_finish(&name, "a table's name", diag);
 }
 
@@ -347,7 +347,7 @@ static status make_token_file(struct program *program, struct diag *diag)
     program->token_path = arena_printf(task->arena, "%s/token", task->scratch);
     program->token_draft = arena_printf(task->arena, "%s/token.new", task->scratch);
     if (program->token_path.data == NULL || program->token_draft.data == NULL)
-        return FAIL(diag, NOMEM, "could not start a program: no memory");
+        return NO_MEMORY(diag);
     return write_token(program, token, diag);
 }
 
@@ -397,7 +397,7 @@ status worker_run_rewriter(struct worker_task *task, struct str request, struct 
                                                               STR_ARG(buf_view(&gpus)),
                                                               STR_ARG(str_from_pos(request, 1)))};
     if (order.input.data == NULL || (count > 0 && (variables[0] == NULL || variables[1] == NULL)))
-        return FAIL(diag, NOMEM, "could not start a program: no memory");
+        return NO_MEMORY(diag);
     TRY(run_near_gpus(&program, order, arena, diag, &end));
     (void)find_result(end.output, arena, out);
     return end.code == 0 ? OK : failed(task, order.program, &end, diag);

@@ -76,7 +76,7 @@ static status make_own(struct env *env, struct arena *arena, const char *root, s
     struct str path = arena_printf(arena, "%s/%016" PRIx64, root, random);
     struct str lock_path = arena_printf(arena, "%s/%016" PRIx64 ".lock", root, random);
     if (path.data == NULL || lock_path.data == NULL)
-        return FAIL(diag, NOMEM, "could not make a scratch folder: no memory");
+        return NO_MEMORY(diag);
     struct scratch scratch = {.env = env, .path = path.data, .lock_path = lock_path.data};
     TRY(env->ops->file_lock(env, scratch.lock_path, diag, &scratch.lock));
     *out = scratch;
@@ -89,7 +89,7 @@ status scratch_open(struct env *env, const char *root, struct arena *arena, stru
     struct env_file *turn = NULL;
     struct str turn_path = arena_printf(arena, "%s/lock", root);
     if (turn_path.data == NULL)
-        return FAIL(diag, NOMEM, "could not make a scratch folder: no memory");
+        return NO_MEMORY(diag);
     TRY(env->ops->mkdir(env, root, diag));
     for (int tries = 0; turn == NULL; tries++) {
         struct diag why = {.count = 0};

@@ -188,7 +188,7 @@ static status send_heartbeat(struct worker *worker, uint64_t session, bool drain
     struct json_writer w;
     struct buf body;
     if (held == NULL)
-        return FAIL(diag, NOMEM, "could not send a heartbeat: no memory");
+        return NO_MEMORY(diag);
     buf_init(&body, arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);

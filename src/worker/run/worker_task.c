@@ -269,8 +269,7 @@ static void run_task(struct worker_slot *slot, const struct json *given, struct 
                                                &slot->spender.requests};
     remote.spender = &slot->spender;
     worker_task_progress(&task, "begins", 0, 0, "");
-    status result = task.scratch != NULL ? run_in(slot, &task, given, &diag)
-                                         : FAIL(&diag, NOMEM, "no memory for a task");
+    status result = task.scratch != NULL ? run_in(slot, &task, given, &diag) : NO_MEMORY(&diag);
     slot->remote.measures = remote.measures;
     if (task.wait_ms > 0)
         pause_task(slot, &task);
@@ -290,7 +289,7 @@ static status claim(struct worker_slot *slot, uint64_t session, struct arena *ar
                                    session, CLAIM_WAIT_MS);
     struct remote_reply reply;
     if (path.data == NULL || body.data == NULL)
-        return FAIL(diag, NOMEM, "could not ask for a task: no memory");
+        return NO_MEMORY(diag);
     TRY(remote_manage(&slot->remote, "POST", path, body, arena, diag, &reply));
     *out = json_at(json_get(reply.json, "tasks"), 0);
     return OK;

@@ -257,8 +257,7 @@ static void begin_stream(struct http2_stream *stream)
 {
     stream->stream_left = stream->response.content_length;
     stream->buffer = mem_alloc(BUFFER_SIZE);
-    status result =
-        stream->buffer == NULL ? FAIL(NULL, NOMEM, "no memory for a stream") : refill(stream);
+    status result = stream->buffer == NULL ? NO_MEMORY(NULL) : refill(stream);
     if (!is_ok(result)) {
         become_error(stream, result.code);
     } else if (stream->body_ended) {

@@ -109,7 +109,7 @@ status http_coder_open(enum http_coding coding, struct diag *diag, struct http_c
     ASSERT(coding != CODING_IDENTITY);
     struct http_coder *coder = mem_zalloc(sizeof(*coder));
     if (coder == NULL)
-        return FAIL(diag, NOMEM, "could not start compressing: no memory");
+        return NO_MEMORY(diag);
     coder->coding = coding;
     arena_init(&coder->arena, allocator_heap(), UNIT_BYTES_MAX);
     *out = coder;

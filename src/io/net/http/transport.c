@@ -417,10 +417,10 @@ status transport_call(struct transport *transport, const struct transport_reques
     struct exchange *exchange = ARENA_NEW(arena, struct exchange);
     *out_failure = TRANSPORT_FAILED_BEFORE;
     if (answer == NULL || exchange == NULL)
-        return FAIL(diag, NOMEM, "could not send a request: no memory");
+        return NO_MEMORY(diag);
     CURL *curl = take(transport);
     if (curl == NULL)
-        return FAIL(diag, NOMEM, "could not open a connection: no memory");
+        return NO_MEMORY(diag);
     exchange->transport = transport;
     exchange->curl = curl;
     exchange->arena = arena;

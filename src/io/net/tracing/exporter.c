@@ -171,7 +171,7 @@ static status wrap(const struct exporter *exporter, struct batch *batch, struct 
 {
     struct buf request;
     if (batch->body.data == NULL)
-        return FAIL(diag, NOMEM, "no memory for a batch of spans");
+        return NO_MEMORY(diag);
     buf_init(&request, &batch->arena, SIZE_MAX);
     otlp_write_request(&exporter->config->resource, batch->body, &request);
     TRY(buf_finish(&request, "a batch of spans", diag));

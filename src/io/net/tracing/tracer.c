@@ -21,7 +21,7 @@ static status describe(struct tracer *tracer, const struct tracer_identity *iden
     struct tracing_pairs *resource = &tracer->config.resource;
     char *host = arena_zalloc(&tracer->arena, HOST_MAX);
     if (host == NULL)
-        return FAIL(diag, NOMEM, "could not start tracing: no memory");
+        return NO_MEMORY(diag);
     (void)gethostname(host, HOST_MAX - 1);
     struct str instance = identity->instance != NULL
                               ? arena_copy(&tracer->arena, str_from(identity->instance))
@@ -63,7 +63,7 @@ status tracer_open(const struct tracer_identity *identity, struct log *log, stru
         goto out;
     tracer = mem_zalloc(sizeof(*tracer));
     if (tracer == NULL)
-        TRY_OUT(result, FAIL(diag, NOMEM, "could not start tracing: no memory"));
+        TRY_OUT(result, NO_MEMORY(diag));
     tracer->arena = arena;
     tracer->config = config;
     tracer->metrics = metrics;

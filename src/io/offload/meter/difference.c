@@ -28,7 +28,7 @@ static status compare(struct table_group *group, const struct buf *sources, stru
 {
     *out = ARENA_NEW(group->arena, struct file_set);
     if (*out == NULL || sources->failed != STATUS_OK)
-        return FAIL(group->diag, NOMEM, "no memory for the snapshots of a table");
+        return NO_MEMORY(group->diag);
     (*out)->group = group;
     (*out)->sources = BUF_ITEMS(*sources, struct source);
     (*out)->source_count = BUF_COUNT(*sources, struct source);

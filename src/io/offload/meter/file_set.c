@@ -83,7 +83,7 @@ static status make_room(struct file_set *file_set)
         return FAIL(file_set->group->diag, EXHAUSTED, "a table has too many files to measure them");
     struct file_set_file *files = mem_zalloc(capacity * sizeof(*files));
     if (files == NULL)
-        return FAIL(file_set->group->diag, NOMEM, "no memory for the files of a table");
+        return NO_MEMORY(file_set->group->diag);
     for (size_t i = 0; i < file_set->file_capacity; i++)
         if (file_set->files[i].hash != 0)
             *slot_of(files, capacity, file_set->files[i].hash) = file_set->files[i];
@@ -191,7 +191,7 @@ static status know(struct reading *reading, struct str file, uint64_t bytes,
                                     0};
         buf_append(&reading->known, &fresh, sizeof(fresh));
         if (fresh.location.data == NULL || reading->known.failed != STATUS_OK)
-            return FAIL(reading->group->diag, NOMEM, "no memory for the manifests of a table");
+            return NO_MEMORY(reading->group->diag);
         *slot = (uint32_t)BUF_COUNT(reading->known, struct known);
     }
     struct known *known = &BUF_ITEMS(reading->known, struct known)[*slot - 1];

@@ -113,7 +113,7 @@ status listing_of_table(struct table_group *group, uint64_t now_ms, struct usage
     struct source *sources = ARENA_ARRAY(group->arena, struct source, count + 1);
     struct listing *listing = ARENA_NEW(group->arena, struct listing);
     if (sources == NULL || listing == NULL)
-        return FAIL(group->diag, NOMEM, "no memory for the snapshots of a table");
+        return NO_MEMORY(group->diag);
     for (size_t i = 0; i < count; i++) {
         const struct member *member = table_group_member(group, i);
         sources[i] = (struct source){&member->snapshot, {member->hold, member->hold}};

@@ -42,7 +42,7 @@ static status visit(void *context, const struct wal_record *record, struct diag 
         return (status){STATUS_CANCELLED};
     struct str payload = arena_copy(&piece->arena, record->payload);
     if (payload.data == NULL && record->payload.size > 0)
-        return FAIL(diag, NOMEM, "could not read the log for a follower: no memory");
+        return NO_MEMORY(diag);
     piece->bytes += record->payload.size;
     piece->entries[piece->count++] =
         (struct raft_entry){.index = record->index,

@@ -163,7 +163,7 @@ status replica__members_read(struct replica *replica, struct arena *arena, struc
     if (is_ok(result) && *out_found) {
         *out_config = arena_copy(arena, value);
         if (out_config->data == NULL)
-            result = FAIL(diag, NOMEM, "could not read the members: no memory");
+            result = NO_MEMORY(diag);
     }
     kv_snapshot_close(snapshot);
     return result;
@@ -248,7 +248,7 @@ static status propose_encoded(struct replica *replica, const struct raft_config 
     raft_config_encode(next, &payload);
     status result = buf_finish(&payload, "a membership", diag);
     if (is_ok(result) && !replica__payload_copy(buf_view(&payload), &copy))
-        result = FAIL(diag, NOMEM, "could not propose a membership: no memory");
+        result = NO_MEMORY(diag);
     arena_reset(&replica->scratch);
     TRY(result);
     struct raft_entry entry = {

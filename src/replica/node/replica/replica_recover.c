@@ -178,7 +178,7 @@ static status visit_alone(void *context, const struct wal_record *record, struct
                                .kind = (enum raft_entry_kind)record->entry_kind};
     /* The core may keep applied entries for those who join later. */
     if (!replica__payload_copy(record->payload, &entry.payload))
-        return FAIL(diag, NOMEM, "could not replay the log: no memory");
+        return NO_MEMORY(diag);
     status result = raft_restore_entry(replica->raft, &entry, diag);
     replica__payloads_settle(replica, &entry, 1);
     TRY(result);
@@ -248,7 +248,7 @@ static status visit_grouped(void *context, const struct wal_record *record, stru
     if (!replay->has_base)
         return begin_at(replay, entry.index, entry.term, diag);
     if (!replica__payload_copy(record->payload, &entry.payload))
-        return FAIL(diag, NOMEM, "could not read the log: no memory");
+        return NO_MEMORY(diag);
     if (entry.kind == RAFT_ENTRY_COMMAND && is_ok(kv_payload_open(entry.payload, NULL, &payload)))
         replica__clock_see(replica, payload.stamp);
     status result = raft_restore_entry(replica->raft, &entry, diag);

@@ -447,7 +447,7 @@ static status read_piece(struct pool_job *job)
     struct snapshot_chunk chunk;
     const char *dir = snapshots_folder(call->admin, arena);
     if (dir == NULL)
-        return FAIL(job->diag, NOMEM, "could not read a snapshot: no memory");
+        return NO_MEMORY(job->diag);
     snapshot_serve(job->env, arena, dir, &call->request, &chunk);
     if (chunk.code == STATUS_NOT_FOUND || chunk.code == STATUS_INVALID)
         return FAIL(job->diag, NOT_FOUND,

@@ -170,7 +170,7 @@ static status show_token(struct visit *visit, struct diag *diag)
     enum credentials_form form = credentials_form_of(shown.secret);
     struct access_caller *caller = ARENA_NEW(exchange->arena, struct access_caller);
     if (caller == NULL)
-        return FAIL(diag, NOMEM, "no memory for a login");
+        return NO_MEMORY(diag);
     become(visit, caller);
     if (form == FORM_TOKEN)
         return credentials_show_token(&shown, exchange->arena, diag, caller);
@@ -246,7 +246,7 @@ static status flow_of(struct visit *visit, struct str kept, struct diag *diag,
     out->issuer = percent_decode(visit->arena, out->issuer);
     *out_next = percent_decode(exchange->arena, kept);
     if (out->state.data == NULL || out->issuer.data == NULL || out_next->data == NULL)
-        return FAIL(diag, NOMEM, "no memory for a login");
+        return NO_MEMORY(diag);
     return OK;
 }
 

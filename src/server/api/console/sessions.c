@@ -98,7 +98,7 @@ status sessions_begin(struct sessions *sessions, const struct access_caller *cal
     if (secret.data == NULL || made.secret.data == NULL || made.user.data == NULL ||
         made.caller == NULL) {
         arena_deinit(&made.arena);
-        return FAIL(diag, NOMEM, "could not begin a session: no memory");
+        return NO_MEMORY(diag);
     }
     pthread_mutex_lock(&sessions->lock);
     struct session *place = place_for(sessions, user, made.begin_ms);

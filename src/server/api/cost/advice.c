@@ -96,7 +96,7 @@ static status offer(const struct adviser *adviser, struct saving saving, const c
     saving.command = command_for(adviser, verb, more);
     if (saving.table.data == NULL || saving.why.data == NULL || saving.command.data == NULL ||
         savings->items.failed != STATUS_OK)
-        return FAIL(adviser->query->context.diag, NOMEM, "no memory for the savings");
+        return NO_MEMORY(adviser->query->context.diag);
     struct saving *all = BUF_ITEMS(savings->items, struct saving);
     for (; at > 0 && compare_savings(&saving, &all[at - 1]) < 0; at--)
         all[at] = all[at - 1];

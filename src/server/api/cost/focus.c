@@ -208,16 +208,14 @@ static status visit(void *user, const struct cost_item *item)
     if (query->call->answer.size < PAGE_BYTES)
         return OK;
     export->next = arena_copy(query->context.arena, item->place);
-    return export->next.data == NULL
-               ? FAIL(query->context.diag, NOMEM, "no memory for a page token")
-               : (status){STATUS_CANCELLED};
+    return export->next.data == NULL ? NO_MEMORY(query->context.diag) : (status){STATUS_CANCELLED};
 }
 
 status manage__cost_focus(struct manage_call *call)
 {
     struct export *export = ARENA_NEW(call->exchange->arena, struct export);
     if (export == NULL)
-        return FAIL(&call->diag, NOMEM, "no memory for an export of costs");
+        return NO_MEMORY(&call->diag);
     TRY(cost_query_read(call, &export->query));
     node_status(call->api->node, &export->node);
     json_writer_init(&export->w, &call->answer);
@@ -255,7 +253,7 @@ status manage__cost_columns(struct manage_call *call)
     struct buf text;
     uint64_t id = 0;
     if (export == NULL)
-        return FAIL(&call->diag, NOMEM, "no memory for an export of costs");
+        return NO_MEMORY(&call->diag);
     TRY(cost_query_read(call, &export->query));
     const struct cost_item item = {.context = &export->query.context, .type = COST_NODES};
     buf_init(&text, arena, SIZE_MAX);

@@ -80,7 +80,7 @@ static status give(struct walk *walk, struct cost_item *item, enum stage stage, 
     item->place = arena_printf(&walk->one_arena, "%" PRIu32 "/%d/%.*s", item->resource.warehouse,
                                (int)stage, STR_ARG(where));
     if (item->place.data == NULL || where.data == NULL)
-        return FAIL(walk->one.diag, NOMEM, "no memory for the costs of a table");
+        return NO_MEMORY(walk->one.diag);
     return walk->visit(walk->user, item);
 }
 
@@ -245,7 +245,7 @@ static status visit_all(struct walk *walk, struct str after)
           str_split(&after, '/', &part) && str_to_u64(part, &stage) && after.size > 0))
         return FAIL(context->diag, INVALID, "the page token is not valid");
     if (all == NULL)
-        return FAIL(context->diag, NOMEM, "no memory for a warehouse");
+        return NO_MEMORY(context->diag);
     if (walk->query->has_warehouse)
         TRY(catalog_warehouse_get(context->view, context->arena, walk->query->warehouse,
                                   context->options, context->diag, all));

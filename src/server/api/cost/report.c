@@ -357,7 +357,7 @@ status manage__cost(struct manage_call *call)
     struct report *report = ARENA_NEW(call->exchange->arena, struct report);
     struct json_writer w;
     if (report == NULL)
-        return FAIL(&call->diag, NOMEM, "no memory for a report of costs");
+        return NO_MEMORY(&call->diag);
     const struct cost_query *query = &report->query;
     TRY(cost_query_read(call, &report->query));
     buf_init(&report->groups, call->exchange->arena, SIZE_MAX);

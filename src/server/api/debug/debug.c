@@ -110,7 +110,7 @@ static status send_page(struct debug *debug, struct http_exchange *exchange, str
     const struct str name = STR("before=");
     struct page *page = ARENA_NEW(exchange->arena, struct page);
     if (page == NULL)
-        return FAIL(diag, NOMEM, "could not read the recorder's file: memory is exhausted");
+        return NO_MEMORY(diag);
     if (!str_starts(exchange->query, name) ||
         !str_to_u64(str_from_pos(exchange->query, name.size), &page->before))
         return FAIL(diag, INVALID, "the only parameter is before=POSITION, with a number");

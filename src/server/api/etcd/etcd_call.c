@@ -28,7 +28,7 @@ status etcd__change_open(const struct etcd_call *call, struct str body, struct a
                                 .response = arena_zalloc(arena, etcd__response_size(method))};
     void *message = out->request;
     if (out->request == NULL || out->response == NULL)
-        return FAIL(diag, NOMEM, "out of memory");
+        return NO_MEMORY(diag);
     if (is_keyspace) { /* all members of its union begin at the same address */
         struct keyspace_request *request = out->request;
         request->kind = (int32_t)method->kind;

@@ -197,7 +197,7 @@ static status prepare(struct etcd_write *write, struct etcd_call *call, struct s
     struct command *command = &write->proposal.command;
     command->caller = access_caller_copy(command->caller, &write->arena);
     if (copy.data == NULL || command->caller == NULL)
-        return FAIL(&call->diag, NOMEM, "out of memory");
+        return NO_MEMORY(&call->diag);
     return etcd__change_open(call, copy, &write->arena, &call->diag, &write->change);
 }
 
@@ -207,7 +207,7 @@ status etcd__write_within(struct etcd_call *call, struct str body, uint64_t dead
     struct etcd *etcd = call->etcd;
     struct etcd_write *write = mem_zalloc(sizeof(*write));
     if (write == NULL)
-        return FAIL(&call->diag, NOMEM, "out of memory");
+        return NO_MEMORY(&call->diag);
     write->call = call;
     write->then = then;
     write->deadlines = etcd->deadlines;

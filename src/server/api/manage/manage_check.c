@@ -9,7 +9,7 @@ static status find_warehouse(struct manage_call *call, struct access_object *out
     struct catalog_context *context = &call->access->catalog;
     struct catalog_warehouse *warehouse = ARENA_NEW(context->arena, struct catalog_warehouse);
     if (warehouse == NULL)
-        return FAIL(&call->diag, NOMEM, "could not check a request: no memory");
+        return NO_MEMORY(&call->diag);
     TRY(manage__warehouse(call, context->view, context->arena, warehouse));
     *out = access_warehouse_of(warehouse);
     return OK;

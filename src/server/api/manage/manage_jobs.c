@@ -136,9 +136,7 @@ static status page_begin(struct manage_call *call, struct page *out)
     if (out->tenant.size > 0)
         out->after = arena_printf(call->exchange->arena, "%.*s~%.*s", STR_ARG(out->tenant),
                                   STR_ARG(out->after));
-    return out->tenant.size == 0 || out->after.data != NULL
-               ? OK
-               : FAIL(&call->diag, NOMEM, "could not begin a list: no memory");
+    return out->tenant.size == 0 || out->after.data != NULL ? OK : NO_MEMORY(&call->diag);
 }
 
 /* Goes on to a name. The names of a tenant lie together. */
@@ -422,7 +420,7 @@ static status submit_many(struct manage_call *call, struct jobs_context *context
         return FAIL(&call->diag, INVALID, "\"tasks\" must be an array of at most %d tasks",
                     BATCH_MAX);
     if (tasks == NULL)
-        return FAIL(&call->diag, NOMEM, "could not take the tasks: no memory");
+        return NO_MEMORY(&call->diag);
     if (parts_of != NULL)
         TRY(read_whole(call, context, parts_of, &whole));
     for (size_t i = 0; i < count; i++) {

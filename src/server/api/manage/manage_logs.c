@@ -43,7 +43,7 @@ status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
                     LINES_MAX);
     struct jobs_line *lines = ARENA_ARRAY(context->arena, struct jobs_line, json_size(list) + 1);
     if (lines == NULL)
-        return FAIL(context->diag, NOMEM, "could not store the log of a task: no memory");
+        return NO_MEMORY(context->diag);
     uint64_t from = json_u64_or(said, "from", 0);
     while (json_next(&iter, NULL, &item)) {
         lines[count] =

@@ -90,7 +90,7 @@ status manage__ownership_tables(struct manage_call *call)
                                          STR_ARG(tables[count - 1].place))
                           : STR("h");
     if (next.data == NULL)
-        return FAIL(context.diag, NOMEM, "could not list tables: no memory");
+        return NO_MEMORY(context.diag);
     jw_key(&w, "next-page-token");
     if (of_hive && count < TABLES_A_PAGE)
         jw_null(&w);

@@ -17,7 +17,7 @@ static status redacted(struct manage_call *call, struct str text, struct str *ou
 {
     char *clean = arena_alloc(call->exchange->arena, redact_capacity(text));
     if (clean == NULL)
-        return FAIL(&call->diag, NOMEM, "no memory for the URL of a schema registry");
+        return NO_MEMORY(&call->diag);
     *out = redact_urls(text, clean, redact_capacity(text));
     return OK;
 }

@@ -122,7 +122,7 @@ static status seal(struct manage_call *call, struct str secret)
     if (str_is(secret, "{}"))
         return OK;
     if (about.data == NULL)
-        return FAIL(&call->diag, NOMEM, "could not seal a secret: memory is exhausted");
+        return NO_MEMORY(&call->diag);
     return seal_text(call->api->keys, call->api->env, arena, about, secret, &call->diag,
                      &call->wanted.secret);
 }

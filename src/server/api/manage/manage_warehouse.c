@@ -251,7 +251,7 @@ status manage__warehouse_prepare_create(struct manage_call *call)
         wanted->location = arena_printf(call->exchange->arena, "%.*s/%.*s",
                                         STR_ARG(call->api->warehouse_root), STR_ARG(wanted->name));
     if (wanted->location.data == NULL)
-        return FAIL(&call->diag, NOMEM, "could not make a warehouse: memory is exhausted");
+        return NO_MEMORY(&call->diag);
     TRY(check_location(call));
     call->http = 201;
     return manage__storage(call, NULL, wanted->location);

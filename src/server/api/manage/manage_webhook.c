@@ -119,7 +119,7 @@ static status choose_secret(struct manage_call *call, struct str *out)
     struct str text = base64_encode(arena, bytes, sizeof(bytes));
     *out = arena_printf(arena, "whsec_%.*s", STR_ARG(text));
     if (text.data == NULL || out->data == NULL)
-        return FAIL(&call->diag, NOMEM, "could not make a secret: no memory");
+        return NO_MEMORY(&call->diag);
     call->secret_told = *out;
     return OK;
 }
@@ -154,7 +154,7 @@ static status seal_url(struct manage_call *call, struct str warehouse)
     struct str about = webhook_sender_about_url(arena, warehouse, hook->name);
     char *shown = arena_alloc(arena, redact_capacity(hook->url));
     if (about.data == NULL || shown == NULL)
-        return FAIL(&call->diag, NOMEM, "could not seal a URL: no memory");
+        return NO_MEMORY(&call->diag);
     TRY(seal_text(call->api->keys, call->api->env, arena, about, hook->url, &call->diag,
                   &hook->sealed_url));
     hook->url = redact_urls_with_paths(hook->url, shown, redact_capacity(hook->url));
@@ -175,7 +175,7 @@ status manage__webhook_prepare(struct manage_call *call)
     TRY(manage__warehouse(call, &call->snapshot->reader, arena, &warehouse));
     struct str about = webhook_sender_about(arena, warehouse.name, call->webhook.name);
     if (about.data == NULL)
-        return FAIL(&call->diag, NOMEM, "could not seal a secret: no memory");
+        return NO_MEMORY(&call->diag);
     TRY(seal_url(call, warehouse.name));
     call->http = 201;
     return seal_text(call->api->keys, call->api->env, arena, about, secret, &call->diag,

@@ -328,7 +328,7 @@ static status add_to_etag(struct api_call *call)
     struct str longer =
         arena_printf(arena, "%.*s-%.*s\"", (int)etag.size - 1, etag.data, STR_ARG(hex));
     if (hex.data == NULL || longer.data == NULL)
-        return FAIL(&call->diag, NOMEM, "could not build an ETag: no memory");
+        return NO_MEMORY(&call->diag);
     call->response.etag = longer;
     return OK;
 }

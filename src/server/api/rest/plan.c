@@ -75,7 +75,7 @@ static status read_file(struct lake_reader *self, struct str location, size_t si
     }
     *out = arena_copy(arena, (struct str){kept->data, kept->size});
     body_cache_release(bodies, kept);
-    return out->data == NULL ? FAIL(diag, NOMEM, "could not read a manifest: no memory") : OK;
+    return out->data == NULL ? NO_MEMORY(diag) : OK;
 }
 
 static status open_reader(struct api_call *call, struct file_reader *files)

@@ -70,7 +70,7 @@ static status sign(const struct storage_profile *profile, const struct scope *sc
     TRY(buf_finish(&text, "a text to sign", diag));
     TRY(digest_hmac_sha256(key, buf_view(&text), diag, mac));
     *out = base64_encode(arena, mac, sizeof(mac));
-    return out->data != NULL ? OK : FAIL(diag, NOMEM, "could not sign: no memory");
+    return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
 status sas_make(const struct storage_profile *profile, struct str location,

@@ -84,7 +84,7 @@ status sign_place_of(const struct storage_profile *profile, struct str location,
     for (size_t i = 0; i < COUNTOF(place.path_hosts); i++)
         if ((i < place.path_host_count && place.path_hosts[i].data == NULL) ||
             (i < place.bucket_host_count && place.bucket_hosts[i].data == NULL))
-            return FAIL(diag, NOMEM, "could not sign: no memory");
+            return NO_MEMORY(diag);
     *out = place;
     return OK;
 }
@@ -207,7 +207,7 @@ static status find_key(const struct sign_place *place, struct arena *arena, stru
 {
     struct str path = percent_decode(arena, str_from_pos(target->path, 1));
     if (path.data == NULL)
-        return FAIL(diag, NOMEM, "could not sign: no memory");
+        return NO_MEMORY(diag);
     if (is_one_of(place->scheme, target->host, place->bucket_hosts, place->bucket_host_count)) {
         target->key = path;
         return OK;
@@ -253,7 +253,7 @@ static status read_query(struct str query, struct arena *arena, struct diag *dia
             percent_decode_form(arena,
                                 equals < 0 ? STR("") : str_from_pos(part, (size_t)equals + 1))};
         if (read.name.data == NULL || read.value.data == NULL)
-            return FAIL(diag, NOMEM, "could not sign: no memory");
+            return NO_MEMORY(diag);
         if (out->count == PARAMETERS_MAX)
             return denied(diag, "it has too many parameters");
         for (size_t i = 0; i < out->count; i++)

@@ -169,7 +169,7 @@ static status key_arn(const struct storage_profile *profile, struct str partitio
     if (!is_arn)
         *out = arena_printf(arena, "arn:%.*s:kms:%.*s:%.*s:key/%.*s", STR_ARG(partition),
                             STR_ARG(region), STR_ARG(account), STR_ARG(key));
-    return out->data != NULL ? OK : FAIL(diag, NOMEM, "could not make credentials: no memory");
+    return out->data != NULL ? OK : NO_MEMORY(diag);
 }
 
 static status assume(const struct vend_wanted *wanted, struct arena *arena, struct diag *diag,
@@ -262,7 +262,7 @@ status vend_get(struct vend *vend, const struct vend_wanted *wanted, struct aren
     }
     struct str key = key_of(wanted, arena);
     if (key.data == NULL)
-        return FAIL(diag, NOMEM, "could not make credentials: no memory");
+        return NO_MEMORY(diag);
     if (cached(vend, key, wanted->now_ms, arena, out))
         return OK;
     TRY(make(wanted, arena, diag, &made));

@@ -21,7 +21,7 @@ status stagings_open(struct diag *diag, struct stagings **out)
     struct stagings *made = mem_zalloc(sizeof(*made));
 
     if (made == NULL)
-        return FAIL(diag, NOMEM, "could not make the list of staged tables: no memory");
+        return NO_MEMORY(diag);
     pthread_mutex_init(&made->lock, NULL);
     *out = made;
     return OK;
@@ -62,7 +62,7 @@ status stagings_add(struct stagings *stagings, const struct staging *staging, st
     struct staging *copy = mem_alloc(sizeof(*copy) + size_of_texts(staging));
 
     if (copy == NULL)
-        return FAIL(diag, NOMEM, "could not stage the table: no memory");
+        return NO_MEMORY(diag);
     *copy = *staging;
     move_texts(copy, (char *)(copy + 1));
     pthread_mutex_lock(&stagings->lock);
@@ -83,7 +83,7 @@ static status find_locked(struct stagings *stagings, struct str id, struct arena
             continue;
         char *room = ARENA_ARRAY(arena, char, size_of_texts(each));
         if (room == NULL)
-            return FAIL(diag, NOMEM, "could not find the staged table: no memory");
+            return NO_MEMORY(diag);
         *out = *each;
         move_texts(out, room);
         return OK;

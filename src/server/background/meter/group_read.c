@@ -23,7 +23,7 @@ static status take_loose(struct table_group *group, struct catalog_files *files,
                                          hold.rank == RANK_HISTORY &&
                                              file.kind == CATALOG_FILE_METADATA};
         if (loose.location.data == NULL)
-            return FAIL(group->diag, NOMEM, "no memory for the files of a table");
+            return NO_MEMORY(group->diag);
         buf_append(&group->loose, &loose, sizeof(loose));
     }
 }

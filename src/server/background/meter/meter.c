@@ -139,7 +139,7 @@ status meter_open(const struct meter_config *config, struct diag *diag, struct m
 {
     struct meter *meter = mem_zalloc(sizeof(*meter));
     if (meter == NULL)
-        return FAIL(diag, NOMEM, "could not start the meters: no memory");
+        return NO_MEMORY(diag);
     meter->config = *config;
     meter->host =
         (struct meter_host){config->node, config->offload, config->options, config->log, go_on};

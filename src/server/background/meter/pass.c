@@ -148,7 +148,7 @@ static status keep(struct pass *pass, struct result result)
     result.links = arena_copy(&pass->page, result.links.size > 0 ? result.links : STR(""));
     if (result.meter.name.data == NULL || result.links.data == NULL ||
         result.meter.folder.data == NULL)
-        return FAIL(pass->diag, NOMEM, "no memory for the result of a meter");
+        return NO_MEMORY(pass->diag);
     buf_append(&pass->results, &result, sizeof(result));
     return OK;
 }
@@ -174,9 +174,7 @@ static status read_meter(struct catalog_context *context, struct visit *visit)
     TRY(usage_meter_get(context, visit->result.resource, meter));
     meter->name = arena_copy(context->arena, meter->name);
     meter->folder = arena_copy(context->arena, meter->folder);
-    return meter->name.data != NULL && meter->folder.data != NULL
-               ? OK
-               : FAIL(context->diag, NOMEM, "no memory for a meter");
+    return meter->name.data != NULL && meter->folder.data != NULL ? OK : NO_MEMORY(context->diag);
 }
 
 static status look_at_table(struct catalog_context *context, void *user)

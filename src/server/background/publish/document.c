@@ -66,7 +66,7 @@ static status open_source(const struct document *source, enum http_coding coding
 {
     struct document *document = mem_alloc(sizeof(*document) + TEXT_BYTES);
     if (document == NULL)
-        return FAIL(diag, NOMEM, "could not open a document: no memory");
+        return NO_MEMORY(diag);
     *document = *source;
     arena_init(&document->arena, allocator_heap(), 4 * (size_t)RUN_BYTES_MAX);
     status result = begin(document, coding, size_min, diag);

@@ -176,7 +176,7 @@ static status sync_files(struct publisher *publisher, struct publish_round *roun
     bool *handled = ARENA_ARRAY(&round->arena, bool, round->count);
     bool failed = false;
     if (locations == NULL || handled == NULL)
-        return FAIL(&round->diag, NOMEM, "could not flush metadata files: no memory");
+        return NO_MEMORY(&round->diag);
     for (size_t i = 0; i < round->count; i++) {
         if (handled[i] || !round->written[i])
             continue;

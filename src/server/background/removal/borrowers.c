@@ -217,7 +217,7 @@ status borrowers_update(struct borrowers *borrowers, const struct catalog_drop_j
 {
     struct update *update = mem_zalloc(sizeof(*update));
     if (update == NULL)
-        return FAIL(diag, NOMEM, "could not look for borrowed files: no memory");
+        return NO_MEMORY(diag);
     update->all = borrowers;
     update->diag = diag;
     update->lender = lender;

@@ -186,7 +186,7 @@ static status passage_open(struct gate *gate, const struct gate_order *order, st
 {
     struct passage *passage = *out = mem_zalloc(sizeof(*passage));
     if (passage == NULL)
-        return FAIL(diag, NOMEM, "could not delete files: no memory");
+        return NO_MEMORY(diag);
     passage->gate = gate;
     passage->order = order;
     passage->diag = diag;

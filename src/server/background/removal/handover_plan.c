@@ -55,7 +55,7 @@ static status add_source(struct plan *plan, struct catalog_file file, bool is_ne
     file.location = arena_copy(&handover->arena, file.location);
     if (file.location.data == NULL || !ARENA_GROW(&handover->arena, handover->sources,
                                                   handover->source_count, plan->source_capacity))
-        return FAIL(&plan->diag, NOMEM, "could not list the snapshots: no memory");
+        return NO_MEMORY(&plan->diag);
     handover->sources[handover->source_count++] = (struct inbox_source){file, is_needed};
     return OK;
 }

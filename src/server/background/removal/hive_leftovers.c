@@ -222,7 +222,7 @@ static status may_go(struct batch *batch, const struct object_entry *file, bool 
         arena_printf(&batch->scratch, "%.*s%.*s", STR_ARG(leftover->source),
                      STR_ARG(str_from_pos(file->location, leftover->folder.size)));
     if (original.data == NULL)
-        return FAIL(batch->diag, NOMEM, "no memory for the name of a file");
+        return NO_MEMORY(batch->diag);
     status found = batch->store->ops->size(batch->store, original, batch->diag, &bytes);
     /* Delete a copy only while its original exists and has the same size (F4). */
     *out = is_ok(found) && bytes == file->bytes;
@@ -240,7 +240,7 @@ static status delete_page(struct batch *batch, const struct object_page *page,
     size_t count = 0;
 
     if (files == NULL)
-        return FAIL(batch->diag, NOMEM, "no memory for a page of files");
+        return NO_MEMORY(batch->diag);
     for (size_t i = 0; i < page->count; i++) {
         const struct object_entry *file = &page->entries[i];
         bool goes = false;

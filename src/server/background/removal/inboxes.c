@@ -154,7 +154,7 @@ static status put(struct inbox *inbox, uint64_t from, const struct object_page *
         is_short = entry->location.data == NULL;
     }
     if (is_short)
-        return FAIL(diag, NOMEM, "could not take the names of files: no memory");
+        return NO_MEMORY(diag);
     page->count += files->count;
     inbox->received += files->count;
     ASSERT(page->count <= INBOX_FILES_MAX && page->count <= inbox->received);

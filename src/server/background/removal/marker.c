@@ -40,7 +40,7 @@ status marker_read(struct object_store *store, struct str warehouse, struct aren
     struct str location = marker_file(warehouse, arena), bytes = STR("");
     const struct json *json = NULL;
     if (location.data == NULL)
-        return FAIL(diag, NOMEM, "could not read the marker of a warehouse: no memory");
+        return NO_MEMORY(diag);
     status result = store->ops->read(store, location, MARKER_BYTES_MAX, arena, diag, &bytes);
     if (!is_ok(result) && result.code != STATUS_NOT_FOUND && result.code != STATUS_TOO_LARGE)
         return result;
@@ -68,7 +68,7 @@ status marker_write(struct object_store *store, struct str warehouse, const stru
     buf_byte(&text, '\n');
     TRY(buf_finish(&text, "the marker of a warehouse", diag));
     if (location.data == NULL || renewal.data == NULL || before.data == NULL)
-        return FAIL(diag, NOMEM, "could not write the marker of a warehouse: no memory");
+        return NO_MEMORY(diag);
     struct object_text first = object_text(buf_view(&text)), second = first;
     TRY(store->ops->put_new(store, renewal, &first.base, diag));
     TRY(store->ops->put(store, location, &second.base, diag));

@@ -44,7 +44,7 @@ static status add_known(struct search *search, struct catalog_files *files)
             search->oldest = u64_min(search->oldest, search->current);
         search->out->current = arena_copy(context->arena, file.location); /* the newest is last */
         if (search->out->current.data == NULL)
-            return FAIL(context->diag, NOMEM, "could not list metadata files: no memory");
+            return NO_MEMORY(context->diag);
     }
 }
 

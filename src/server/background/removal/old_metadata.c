@@ -89,7 +89,7 @@ static status find_links(struct cleaning *cleaning)
         const struct json *metadata = NULL;
         bool is_new = false;
         if (link.data == NULL)
-            return FAIL(cleaning->diag, NOMEM, "could not list old metadata files: no memory");
+            return NO_MEMORY(cleaning->diag);
         TRY(name_set_add(&cleaning->seen, link, cleaning->diag, &is_new));
         if (is_new)
             TRY(read_link(cleaning, link, &metadata));

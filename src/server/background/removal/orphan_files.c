@@ -436,7 +436,7 @@ status orphan_files_remove(const struct orphan_job *job, const struct orphan_rul
 {
     struct search *search = mem_zalloc(sizeof(*search));
     if (search == NULL)
-        return FAIL(diag, NOMEM, "could not search for orphans: no memory");
+        return NO_MEMORY(diag);
     search->job = job;
     search->rules = rules;
     search->table = job->table;

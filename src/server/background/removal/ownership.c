@@ -199,7 +199,7 @@ static status write_marker(struct look *look)
 {
     struct node_status *node = ARENA_NEW(&look->arena, struct node_status);
     if (node == NULL)
-        return FAIL(look->diag, NOMEM, "could not renew the marker of a warehouse: no memory");
+        return NO_MEMORY(look->diag);
     node_status(look->all->config.node, node);
     /* After a long pause, the marker may already belong to another cluster (N4). */
     if (!node->is_leader || wall_ns(look->all) - look->read_ns > renewal_ns_max)
@@ -225,7 +225,7 @@ static status renew(struct look *look, bool follows)
                            .previous = follows ? look->row.token : STR(""),
                            .takes_over = !follows && look->row.takes_over};
     if (look->next.token.data == NULL)
-        return FAIL(look->diag, NOMEM, "could not renew the marker of a warehouse: no memory");
+        return NO_MEMORY(look->diag);
     TRY(store_next(look));
     return write_marker(look);
 }

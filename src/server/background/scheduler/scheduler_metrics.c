@@ -121,7 +121,7 @@ static status look_at_running(struct look *look)
     struct scheduler_seen *seen =
         ARENA_ARRAY(look->context.arena, struct scheduler_seen, count + 1);
     if (seen == NULL)
-        return FAIL(look->context.diag, NOMEM, "could not look at the running tasks: no memory");
+        return NO_MEMORY(look->context.diag);
     for (size_t i = 0, old = 0; i < count; i++) {
         struct arena arena;
         struct jobs_context context = {.view = look->context.view, .arena = &arena};

@@ -26,7 +26,7 @@ static status read_file(void *self, struct str name, struct arena *arena, struct
     struct str path = arena_printf(arena, "/usr/share/zoneinfo/%.*s", STR_ARG(name));
     char *bytes = arena_alloc(arena, ZONE_FILE_MAX);
     if (path.data == NULL || bytes == NULL)
-        return FAIL(diag, NOMEM, "could not read a time zone: no memory");
+        return NO_MEMORY(diag);
     if (!is_name(name) || !is_ok(env->ops->file_open(env, path.data, 0, NULL, &file)))
         return FAIL(diag, INVALID,
                     "there is no time zone \"%.*s\" here: names are as \"Europe/Berlin\", and the "

@@ -107,9 +107,7 @@ static status sign(const struct webhook_sender_message *message, struct str secr
     TRY(digest_hmac_sha256(secret, buf_view(&text), diag, mac));
     struct str code = base64_encode(arena, mac, sizeof(mac));
     *out = arena_printf(arena, "v1,%.*s", STR_ARG(code));
-    return out->data != NULL && code.data != NULL
-               ? OK
-               : FAIL(diag, NOMEM, "could not sign a message: no memory");
+    return out->data != NULL && code.data != NULL ? OK : NO_MEMORY(diag);
 }
 
 status webhook_sender__send(struct transport *transport, const struct catalog_webhook *hook,
@@ -122,7 +120,7 @@ status webhook_sender__send(struct transport *transport, const struct catalog_we
     struct str url = arena_copy(arena, hook->url);
     struct str signature = {"", 0};
     if (seconds.data == NULL || url.data == NULL)
-        return FAIL(diag, NOMEM, "could not send a message: no memory");
+        return NO_MEMORY(diag);
     TRY(sign(message, secret, seconds, arena, diag, &signature));
     const struct http_header headers[] = {{STR("content-type"), STR("application/json")},
                                           {STR("user-agent"), STR("tarn/" TARN_VERSION)},

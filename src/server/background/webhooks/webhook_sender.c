@@ -399,7 +399,7 @@ status webhook_sender_open(struct env *env, struct node *node,
 {
     struct webhook_sender *webhook_sender = mem_zalloc(sizeof(*webhook_sender));
     if (webhook_sender == NULL)
-        return FAIL(diag, NOMEM, "could not start the webhook sender: no memory");
+        return NO_MEMORY(diag);
     *webhook_sender = (struct webhook_sender){
         .env = env, .node = node, .options = options, .keys = keys, .log = log, .metrics = metrics};
     status result = pool_open(THREADS, QUEUE_MAX, diag, &webhook_sender->pool);

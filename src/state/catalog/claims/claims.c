@@ -116,7 +116,7 @@ static status claim_read(struct catalog_context *context, uint32_t warehouse,
         path =
             arena_printf(context->arena, "%.*s//%llu", STR_ARG(path), (unsigned long long)owner.id);
     if (path.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not claim a folder: no memory");
+        return NO_MEMORY(context->diag);
     *out = (struct claim){.path = path, .key = claims__key(warehouse, path)};
     TRY(rows__get(context, &out->key, &out->row));
     out->mark = claims__mark(context, out->row);

@@ -355,7 +355,7 @@ static status changed_tables(struct record *record, struct changed **out, size_t
     struct changed *list =
         ARENA_ARRAY(record->context->arena, struct changed, kv_batch_count(batch) + 1);
     if (list == NULL)
-        return FAIL(record->context->diag, NOMEM, "could not record what changed: no memory");
+        return NO_MEMORY(record->context->diag);
     while (kv_batch_next(&iter, &write))
         if (!write.is_delete && str_starts(write.key, key_str(&prefix)) &&
             write.key.size == KEY_PART_SIZE && write.key.data[KEY_OBJECT_SIZE] == PART_HEADER)
@@ -439,7 +439,7 @@ static status write_transaction(struct record *record, const char *type)
     size_t count = 0;
     (void)type;
     if (changes == NULL)
-        return FAIL(record->context->diag, NOMEM, "could not record what changed: no memory");
+        return NO_MEMORY(record->context->diag);
     TRY(changed_tables(record, &list, &count));
     for (size_t i = 0; json_next(&iter, NULL, &changes[i].json); i++)
         TRY(link_change(record, &changes[i], list, count));

@@ -121,9 +121,7 @@ static status write_progress(struct catalog_context *context, const struct catal
 static status grow(struct catalog_context *context, struct catalog_webhook **list, size_t count,
                    size_t *capacity)
 {
-    return ARENA_GROW(context->arena, *list, count, *capacity)
-               ? OK
-               : FAIL(context->diag, NOMEM, "could not list webhooks: memory is exhausted");
+    return ARENA_GROW(context->arena, *list, count, *capacity) ? OK : NO_MEMORY(context->diag);
 }
 
 static status list_one(struct catalog_context *context, const struct catalog_warehouse *warehouse,

@@ -77,7 +77,7 @@ static status sort_items(struct catalog_context *context, const struct json *lis
 
     *out = (struct items){ARENA_ARRAY(context->arena, struct item, json_size(list) + 1)};
     if (out->sorted == NULL)
-        return FAIL(context->diag, NOMEM, "no memory to compare two metadata files");
+        return NO_MEMORY(context->diag);
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &json);)
         out->sorted[out->count++] = (struct item){id_of(json, key), json};
     qsort(out->sorted, out->count, sizeof(struct item), by_id);

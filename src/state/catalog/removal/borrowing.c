@@ -265,7 +265,7 @@ static status add_of_claim(struct catalog_context *context, uint32_t warehouse,
     (void)warehouse;
     (void)owner;
     if (folder.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not look for borrowed files: no memory");
+        return NO_MEMORY(context->diag);
     return add_around(context, folder, &lender->borrowers);
 }
 

@@ -175,7 +175,7 @@ status catalog_drop_list(struct kv_reader *view, struct arena *arena, size_t max
     size_t count = 0;
     struct catalog_drop_job *jobs = ARENA_ARRAY(arena, struct catalog_drop_job, max + 1);
     if (jobs == NULL)
-        return FAIL(diag, NOMEM, "could not list dropped objects: memory budget exhausted");
+        return NO_MEMORY(diag);
     TRY(catalog_warehouse_list(view, arena, diag, &warehouses, &warehouse_count));
     for (size_t i = 0; i < warehouse_count; i++) {
         size_t left = warehouse_count - i;
@@ -199,7 +199,7 @@ status catalog_drop_progress(struct kv_reader *view, struct arena *arena, uint32
     struct catalog_drop_job *jobs = ARENA_ARRAY(arena, struct catalog_drop_job, max + 1);
     size_t count = 0;
     if (jobs == NULL)
-        return FAIL(diag, NOMEM, "could not list dropped objects: memory budget exhausted");
+        return NO_MEMORY(diag);
     TRY(list_warehouse(&context, warehouse, ALL, jobs, max, &count));
     *out = jobs;
     *out_count = count;

@@ -161,7 +161,7 @@ static status add_ref(struct choice *choice, const struct table_ref *ref, struct
         ARENA_ARRAY(arena, struct catalog_expired_ref, out->ref_count + 1);
     struct str copy = arena_copy(arena, name);
     if (grown == NULL || copy.data == NULL)
-        return FAIL(choice->context->diag, NOMEM, "could not list branches and tags: no memory");
+        return NO_MEMORY(choice->context->diag);
     if (out->ref_count > 0)
         memcpy(grown, out->refs, out->ref_count * sizeof(*grown));
     grown[out->ref_count++] = (struct catalog_expired_ref){copy, ref->snapshot_id};
@@ -215,7 +215,7 @@ static status take(struct choice *choice, size_t max, struct catalog_expiry *out
     const struct kept_snapshot *last = NULL;
     out->snapshots = ARENA_ARRAY(choice->context->arena, int64_t, max + 1);
     if (out->snapshots == NULL || kept == NULL)
-        return FAIL(choice->context->diag, NOMEM, "could not list snapshots: no memory");
+        return NO_MEMORY(choice->context->diag);
     if (choice->count > 1)
         qsort(choice->all, choice->count, sizeof(*choice->all), by_ordinal);
     for (size_t i = 0; i < choice->count; i++) {

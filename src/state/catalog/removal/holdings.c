@@ -187,7 +187,7 @@ static status take_folder(struct catalog_context *context, uint32_t warehouse,
     struct str folder = arena_printf(context->arena, "%.*s%.*s",
                                      STR_ARG(folders->warehouse->location), STR_ARG(path));
     if (folder.data == NULL)
-        return FAIL(context->diag, NOMEM, "no memory for the folders of a table");
+        return NO_MEMORY(context->diag);
     if (owner.is_shared_folder) {
         buf_append(folders->shared, &folder, sizeof(folder));
         return buf_finish(folders->shared, "the folders of a table", context->diag);

@@ -71,7 +71,7 @@ static status list_tables(struct kv_reader *view, struct arena *arena,
     struct catalog_drop_job *jobs =
         ARENA_ARRAY(arena, struct catalog_drop_job, BUF_COUNT(ids, uint64_t) + 1);
     if (jobs == NULL)
-        return FAIL(diag, NOMEM, "could not look for shared files: memory is exhausted");
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < BUF_COUNT(ids, uint64_t); i++) {
         uint64_t id = BUF_ITEMS(ids, uint64_t)[i];
         if (id != job->object_id && !is_listed(jobs, count, id))

@@ -89,7 +89,7 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     }
     if (seen == NULL || seen->uuid.data == NULL || seen->folder.data == NULL ||
         seen->location.data == NULL)
-        return FAIL(context->diag, NOMEM, "could not note the files of a commit: no memory");
+        return NO_MEMORY(context->diag);
     if (seen->has_suspect && (uint64_t)catalog_now_ms(context) < added.mark.unsure_until_ms)
         return FAIL(context->diag, HELD,
                     "A search for orphans that was interrupted may still delete files of this "

@@ -47,12 +47,6 @@ static enum key_kind files_kind(const struct catalog_drop_job *job)
     return catalog_kind_of(job->kind)->rows;
 }
 
-static status parse_row(struct arena *arena, struct str row, struct diag *diag,
-                        const struct json **out)
-{
-    return json_parse_document(arena, row, diag, out);
-}
-
 /* A property that is true unless it is set. */
 static status read_flag(struct kv_reader *view, struct arena *arena,
                         const struct catalog_drop_job *job, const char *name, struct diag *diag,
@@ -64,7 +58,7 @@ static status read_flag(struct kv_reader *view, struct arena *arena,
     bool found = false;
     TRY(kv_get(view, key_str(&key), diag, &row, &found));
     if (found)
-        TRY(parse_row(arena, row, diag, &properties));
+        TRY(json_parse_document(arena, row, diag, &properties));
     *out = property_flag(properties, name, true);
     return OK;
 }
@@ -95,7 +89,7 @@ status catalog_files_open(struct kv_reader *view, struct arena *arena,
 {
     struct catalog_files *files = ARENA_NEW(arena, struct catalog_files);
     if (files == NULL)
-        return FAIL(diag, NOMEM, "could not list the files of an object: memory is exhausted");
+        return NO_MEMORY(diag);
     bool content = which == CATALOG_FILES_CONTENT;
     files->view = view;
     files->arena = arena;
@@ -141,7 +135,7 @@ static status next_row(struct catalog_files *files, struct diag *diag, const str
         return OK;
     }
     arena_reset(&files->row);
-    return parse_row(&files->row, row, diag, out);
+    return json_parse_document(&files->row, row, diag, out);
 }
 
 static bool next_manifest(struct catalog_files *files, struct str *out)

@@ -45,7 +45,7 @@ status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_
     struct str end = {"", 0};
     struct catalog_dropped *list = ARENA_ARRAY(arena, struct catalog_dropped, max + 1);
     if (list == NULL)
-        return FAIL(diag, NOMEM, "could not list dropped objects: memory budget exhausted");
+        return NO_MEMORY(diag);
     TRY(kv_prefix_end(arena, key_str(&prefix), diag, &end));
     TRY(kv_scan(view, arena, key_str(&from), end, diag, &cursor));
     status result = read_list(&context, cursor, warehouse, max, list, out_count);
@@ -190,7 +190,7 @@ status catalog_dropped_make_jobs(struct catalog_context *context, size_t max, si
     size_t done = 0;
     uint64_t *ids = ARENA_ARRAY(context->arena, uint64_t, max + 1);
     if (ids == NULL)
-        return FAIL(context->diag, NOMEM, "could not end dropped objects: memory is exhausted");
+        return NO_MEMORY(context->diag);
     context->view = kv_batch_reader(context->batch);
     TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &all, &all_count));
     for (size_t i = 0; i < all_count && done < max; i++) {

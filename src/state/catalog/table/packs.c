@@ -44,7 +44,7 @@ static status decode_with(ZSTD_DCtx *zstd, struct arena *arena, struct str value
         return fail_damaged(diag);
     char *text = arena_alloc(arena, (size_t)size);
     if (text == NULL || zstd == NULL)
-        return FAIL(diag, NOMEM, "could not read old snapshots: memory is exhausted");
+        return NO_MEMORY(diag);
     if (ZSTD_decompressDCtx(zstd, text, (size_t)size, frame.data, frame.size) != size)
         return fail_damaged(diag);
     return split_lines((struct str){text, (size_t)size}, diag, out);
@@ -95,7 +95,7 @@ status pack_encode(struct arena *arena, const struct pack *pack, struct diag *di
     size_t capacity = ZSTD_compressBound(size);
     char *text = arena_alloc(arena, size + 1 + capacity);
     if (text == NULL)
-        return FAIL(diag, NOMEM, "could not pack old snapshots: memory is exhausted");
+        return NO_MEMORY(diag);
     char *at = text;
     for (size_t i = 0; i < PACK_ROWS; i++) {
         if (pack->rows[i].size > 0)
@@ -107,7 +107,7 @@ status pack_encode(struct arena *arena, const struct pack *pack, struct diag *di
     *at = PACK_FORMAT;
     size_t frame_bytes = compress((struct str){text, size}, at + 1, capacity);
     if (frame_bytes == 0)
-        return FAIL(diag, NOMEM, "could not pack old snapshots: memory is exhausted");
+        return NO_MEMORY(diag);
     *out = (struct str){at, 1 + frame_bytes};
     return OK;
 }
@@ -169,7 +169,7 @@ static status enter_pack(struct packs_cursor *packs, struct str key, uint64_t la
     packs->pack = ARENA_NEW(&packs->text, struct pack);
     packs->key = ARENA_NEW(&packs->text, struct key);
     if (packs->pack == NULL || packs->key == NULL)
-        return FAIL(diag, NOMEM, "could not read old snapshots: memory is exhausted");
+        return NO_MEMORY(diag);
     key_bytes(packs->key, key);
     TRY(decode_with(packs->zstd, &packs->text, value, diag, packs->pack));
     packs->next = u64_max(last + 1 - PACK_ROWS, packs->from);
@@ -227,7 +227,7 @@ status packs_scan(struct kv_reader *reader, struct arena *arena, const struct ke
     static const struct kv_cursor_ops ops = {packs_next, packs_close};
     struct packs_cursor *packs = ARENA_NEW(arena, struct packs_cursor);
     if (packs == NULL)
-        return FAIL(diag, NOMEM, "could not read snapshots: memory budget exhausted");
+        return NO_MEMORY(diag);
     *packs = (struct packs_cursor){
         .cursor = {&ops}, .prefix_size = prefix->size, .from = from, .to = to};
     struct key first = *prefix;

@@ -120,7 +120,7 @@ status table__commit(struct catalog_context *context, const struct catalog__plac
     ASSERT(change_count > 0);
     struct table_edit *edit = ARENA_NEW(context->arena, struct table_edit);
     if (edit == NULL)
-        return FAIL(context->diag, NOMEM, "could not begin the commit: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     if (id == 0)
         TRY(open_created(edit, context, place, &changes[0]));
     else

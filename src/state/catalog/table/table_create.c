@@ -208,7 +208,7 @@ static status stage(struct catalog_context *context, const struct catalog__place
     struct catalog_context scratch = *context;
     struct table_edit *edit = ARENA_NEW(context->arena, struct table_edit);
     if (edit == NULL)
-        return FAIL(context->diag, NOMEM, "could not stage the table: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     TRY(kv_batch_create(context->arena, context->view, context->diag, &scratch.batch));
     scratch.view = kv_batch_reader(scratch.batch);
     table__edit_create(edit, &scratch, place, 0, format_version);
@@ -245,7 +245,7 @@ status table__create(struct catalog_context *context, const struct catalog__plac
     }
     struct table_edit *edit = ARENA_NEW(context->arena, struct table_edit);
     if (edit == NULL)
-        return FAIL(context->diag, NOMEM, "could not create the table: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     TRY(catalog__next_id(context, place->warehouse.id, &id));
     table__edit_create(edit, context, place, id, format_version);
     TRY(create_rows(edit, body));

@@ -687,7 +687,7 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     struct registration reg = {.edit = edit, .diag = context->diag};
     uint64_t id = 0;
     if (edit == NULL)
-        return FAIL(context->diag, NOMEM, "could not register the table: memory budget exhausted");
+        return NO_MEMORY(context->diag);
     TRY(json_parse_document(context->arena, metadata_file, context->diag, &reg.root));
     if (!json_is(reg.root, JSON_OBJECT))
         return FAIL(context->diag, INVALID, "Cannot parse metadata from a non-object");

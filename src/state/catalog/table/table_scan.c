@@ -17,7 +17,7 @@ status catalog_scan_open(struct kv_reader *view, struct arena *arena, uint32_t w
     TRY(table__header_get(view, arena, warehouse, object_id, diag, &header));
     struct pack_cache *last_pack = ARENA_NEW(arena, struct pack_cache);
     if (last_pack == NULL)
-        return FAIL(diag, NOMEM, "could not read the table: memory budget exhausted");
+        return NO_MEMORY(diag);
     *out = (struct catalog_scan_table){.view = view,
                                        .last_pack = last_pack,
                                        .arena = arena,
@@ -99,7 +99,7 @@ static status collect(const struct catalog_scan_table *table, struct kv_cursor *
     while (found) {
         items = table__grow(table->arena, (void *)items, count, &capacity, sizeof(*items));
         if (items == NULL)
-            return FAIL(diag, NOMEM, "could not read a table: memory budget exhausted");
+            return NO_MEMORY(diag);
         TRY(parse_row(table, row, diag, &items[count++]));
         TRY(kv_next(cursor, diag, &key, &row, &found));
     }

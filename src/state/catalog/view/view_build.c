@@ -124,7 +124,7 @@ status view__metadata_folder(const struct view *view, struct str *out)
         path != NULL ? *path
                      : arena_printf(view->arena, "%.*s/metadata", STR_ARG(view->header.location));
     if (folder.data == NULL)
-        return FAIL(view->diag, NOMEM, "could not name a metadata file: memory is exhausted");
+        return NO_MEMORY(view->diag);
     *out = folder;
     return OK;
 }

@@ -82,7 +82,7 @@ static status new_uuid(struct catalog_context *context, struct str *out)
     uuid_format(uuid_v4(context->prng), text);
     *out = arena_copy(context->arena, (struct str){text, sizeof(text)});
     if (out->data == NULL)
-        return FAIL(context->diag, NOMEM, "could not name a view: memory is exhausted");
+        return NO_MEMORY(context->diag);
     return OK;
 }
 

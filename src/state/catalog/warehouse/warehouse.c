@@ -121,7 +121,7 @@ static status rows_read(struct catalog_context *context, struct kv_cursor *curso
         if (!found)
             break;
         if (!ARENA_GROW(context->arena, list, count, capacity))
-            return FAIL(context->diag, NOMEM, "could not list warehouses: memory is exhausted");
+            return NO_MEMORY(context->diag);
         const struct json *row = NULL;
         TRY(rows__parse(context, value, &row));
         TRY(row_read(context, row, &list[count]));

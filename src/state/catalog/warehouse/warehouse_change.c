@@ -191,7 +191,7 @@ status catalog_warehouse_list_removed(struct kv_reader *view, struct arena *aren
     struct kv_cursor *cursor = NULL;
     uint32_t *ids = ARENA_ARRAY(arena, uint32_t, AT_ONCE);
     if (ids == NULL)
-        return FAIL(diag, NOMEM, "could not list removed warehouses: memory is exhausted");
+        return NO_MEMORY(diag);
     TRY(kv_scan_prefix(view, arena, key_str(&prefix), diag, &cursor));
     status result = gone_read(&context, cursor, ids, AT_ONCE, out_count);
     kv_close(cursor);

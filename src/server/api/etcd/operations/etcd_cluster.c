@@ -104,7 +104,7 @@ status etcd__members(struct etcd_call *call, struct etcd_members *out)
     struct str *urls = ARENA_ARRAY(exchange->arena, struct str, 2 * COUNTOF(node->members));
     out->items = ARENA_ARRAY(exchange->arena, struct etcd_member, COUNTOF(node->members));
     if (out->items == NULL || urls == NULL)
-        return FAIL(&call->diag, NOMEM, "out of memory");
+        return NO_MEMORY(&call->diag);
     for (size_t i = 0; i < node->member_count; i++)
         fill_member(exchange, &node->members[i], node->has_peer_tls, urls + 2 * i, &out->items[i]);
     out->count = node->member_count;

@@ -61,7 +61,7 @@ static status add_change(struct keyspace_visitor *visitor, const struct keyspace
     size_t size = wire_size(&etcd_key_value, &stored);
     char *message = buf_reserve(&self->message, size);
     if (message == NULL)
-        return FAIL(&self->call->diag, NOMEM, "out of memory");
+        return NO_MEMORY(&self->call->diag);
     wire_encode(&etcd_key_value, &stored, message + size);
     self->crc = crc32c(self->crc, (struct str){place, PLACE_BYTES + (is_deletion ? 1U : 0U)});
     self->crc = crc32c(self->crc, (struct str){message, size});

@@ -297,7 +297,7 @@ static void write_hashed(struct http_exchange *exchange)
         return;
     }
     if (is_ok(call->result))
-        call->result = FAIL(&call->diag, NOMEM, "out of memory");
+        call->result = NO_MEMORY(&call->diag);
     etcd__answer(exchange);
 }
 
@@ -364,8 +364,7 @@ void etcd_password_set(struct etcd_call *call, struct str body)
     struct etcd_hashing hashing = {.stored = {COST, {salt, USERS_SALT_SIZE}}, .then = write_hashed};
     bool has_secret = request->password.size > 0 || request->hashed.size > 0;
     bool is_passed_on = !node_is_leader(call->etcd->node) && forward_may(call->exchange);
-    call->result =
-        salt == NULL ? FAIL(&call->diag, NOMEM, "out of memory") : check_new(request, &call->diag);
+    call->result = salt == NULL ? NO_MEMORY(&call->diag) : check_new(request, &call->diag);
     if (is_ok(call->result) && request->hashed.size > 0)
         call->result = take_bcrypt(call, salt, &hashing);
     if (!is_ok(call->result)) {

@@ -141,7 +141,7 @@ static status decode_field(const struct decoder *decoder, const struct wire_fiel
     size_t size = is_list ? wire_item_size(field) : field->message->size;
     char *items = arena_zalloc(decoder->arena, size * (is_list ? json_size(value) + 1 : 1));
     if (items == NULL)
-        return FAIL(decoder->diag, NOMEM, "could not read the request: out of memory");
+        return NO_MEMORY(decoder->diag);
     if (!is_list) {
         *(void **)at = items;
         return decode_item(decoder, field, value, items);
