@@ -73,11 +73,6 @@ static status bad(struct diag *diag, const char *why)
     return FAIL(diag, CORRUPT, "the snapshot's manifest is damaged: %s", why);
 }
 
-static status no_memory(struct diag *diag)
-{
-    return NO_MEMORY(diag);
-}
-
 /* The fixed fields after magic, format and chunk size. */
 static void decode_facts(struct cursor *c, struct snapshot *out, uint32_t *out_files)
 {
@@ -108,7 +103,7 @@ static status decode_file(struct arena *arena, struct cursor *c, struct diag *di
     out->name = arena_copy(arena, name);
     uint32_t *crcs = ARENA_ARRAY(arena, uint32_t, out->chunk_count + 1);
     if (out->name.data == NULL || crcs == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     for (uint64_t i = 0; i < out->chunk_count; i++)
         crcs[i] = cursor_u32le(c);
     out->chunk_crcs = crcs;
@@ -128,7 +123,7 @@ static status decode_body(struct arena *arena, struct cursor *c, struct diag *di
     out->extra = arena_copy(arena, extra);
     out->files = ARENA_ARRAY(arena, struct snapshot_file, file_count);
     if (out->extra.data == NULL || out->files == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     out->file_count = file_count;
     for (uint32_t i = 0; i < file_count; i++)
         TRY(decode_file(arena, c, diag, &out->files[i]));

@@ -26,16 +26,11 @@ struct restore {
     struct snapshot_restored facts;
 };
 
-static status no_memory(struct diag *diag)
-{
-    return NO_MEMORY(diag);
-}
-
 static status path_in(struct restore *r, const char *name, struct diag *diag, const char **out)
 {
     struct str path = arena_printf(&r->arena, "%s/%s", r->data, name);
     if (path.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     *out = path.data;
     return OK;
 }
@@ -48,7 +43,7 @@ static status find_data_file(struct restore *r, const char *dir, const struct sn
             continue;
         struct str path = snapshot_path(&r->arena, dir, snapshot, i);
         if (path.data == NULL)
-            return no_memory(diag);
+            return NO_MEMORY(diag);
         *out = path.data;
         return OK;
     }
@@ -91,7 +86,7 @@ static status raise_epoch(struct restore *r, struct kv_reader *reader, struct kv
     r->facts.epoch = epoch + 1;
     struct str text = arena_printf(&r->arena, "%llu", (unsigned long long)r->facts.epoch);
     if (text.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     return kv_put(batch, key_str(&key), text, diag);
 }
 
@@ -179,7 +174,7 @@ static status write_files(void *context, const char *folder, struct diag *diag,
     struct restore *r = context;
     struct str path = arena_printf(&r->arena, "%s/%s", folder, data_file);
     if (path.data == NULL)
-        return no_memory(diag);
+        return NO_MEMORY(diag);
     return lmdb_store_copy(r->store, path.data, diag, out_meta);
 }
 

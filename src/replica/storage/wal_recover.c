@@ -44,17 +44,12 @@ static status corrupt_at(const struct wal *wal, const struct wal_segment *segmen
 
 /* --- which files are what --- */
 
-static status out_of_memory(struct diag *diag)
-{
-    return NO_MEMORY(diag);
-}
-
 /* Reads one block into the window's memory; zeros where the file is shorter. */
 static status read_block(struct wal *wal, struct env_file *file, uint64_t offset, struct diag *diag)
 {
     if (!wal__buffer_need(wal->allocator, &wal->in.buffer,
                           (size_t)u64_min(WAL_WINDOW, wal->segment_size_bytes)))
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     memset(wal->in.buffer.data, 0, WAL_BLOCK);
     size_t got;
     return wal->env->ops->file_read(wal->env, file, offset, wal->in.buffer.data, WAL_BLOCK, diag,
@@ -89,7 +84,7 @@ static status classify(struct scan *scan, uint64_t id, struct env_file *file, st
         return OK;
     }
     if (!wal__segments_reserve(wal, 1))
-        TRY_OUT(result, out_of_memory(diag));
+        TRY_OUT(result, NO_MEMORY(diag));
     wal->live.items[wal->live.count++] = segment;
     return OK;
 out:
@@ -105,7 +100,7 @@ static status open_segments(struct scan *scan, struct diag *diag)
     TRY(wal->env->ops->dir_list(wal->env, &scan->arena, wal->dir, diag, &names, &count));
     scan->free = ARENA_ARRAY(&scan->arena, struct wal_segment, count + 1);
     if (scan->free == NULL)
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     wal->next_id = 1;
     for (size_t i = 0; i < count; i++) {
         uint64_t id;
@@ -165,7 +160,7 @@ static status apply_records(struct wal *wal, struct wal_segment *segment,
         if (why != NULL)
             return corrupt_at(wal, segment, frame->offset, why, diag);
         if (!wal__extents_reserve(wal, 1))
-            return out_of_memory(diag);
+            return NO_MEMORY(diag);
         wal__track(&wal->extents, &record,
                    (struct wal_place){frame->epoch, (uint32_t)frame->offset, i});
         if (record.kind == WAL_ENTRY)
@@ -398,7 +393,7 @@ status wal__recover(struct wal *wal, struct diag *diag)
 {
     struct scan scan = {.wal = wal};
     if (!wal__buffer_need(wal->allocator, &wal->out, WAL_RING_SIZE))
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     TRY(wal__read_exact(wal, wal->ring_file, "the header ring", 0, wal->out.data, WAL_RING_SIZE,
                         diag));
     scan.ring = wal->out.data; /* nothing is written while scanning */

@@ -57,11 +57,6 @@ struct salvage {
     struct wal_frame bad_frame;
 };
 
-static status out_of_memory(struct diag *diag)
-{
-    return NO_MEMORY(diag);
-}
-
 /* --- the files --- */
 
 static status frame_at(struct salvage *s, const struct old_file *file, uint64_t offset,
@@ -113,7 +108,7 @@ static status open_files(struct salvage *s, struct diag *diag)
     TRY(env->ops->dir_list(env, &s->arena, old->dir, diag, &names, &count));
     s->files = ARENA_ARRAY(&s->arena, struct old_file, count + 1);
     if (s->files == NULL)
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < count; i++) {
         struct old_file file = {0};
         char path[WAL_PATH_MAX];
@@ -151,7 +146,7 @@ static status sort_files(struct salvage *s, struct diag *diag)
     if (s->file_count > 1)
         qsort(s->files, s->file_count, sizeof(struct old_file), compare_files);
     if (!wal__segments_reserve(s->old, s->file_count))
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     for (size_t i = 0; i < s->file_count && s->files[i].epoch > 0; i++) {
         struct old_file *file = &s->files[i];
         if (s->live_count > 0 && s->files[s->live_count - 1].epoch == file->epoch)
@@ -173,7 +168,7 @@ static status read_ring(struct salvage *s, struct diag *diag)
     enum { PIECE = 4096 };
     s->ring = arena_alloc(&s->arena, WAL_RING_SIZE);
     if (s->ring == NULL)
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     memset(s->ring, 0, WAL_RING_SIZE);
     for (uint64_t offset = 0; offset < WAL_RING_SIZE; offset += PIECE) {
         struct diag ignored = {0};
@@ -262,7 +257,7 @@ static status apply_records(struct salvage *s, const struct wal_frame *frame, st
         bool decoded = wal__decode_record(&cursor, &record);
         ASSERT(decoded);
         if (!wal__extents_reserve(old, 1))
-            return out_of_memory(diag);
+            return NO_MEMORY(diag);
         if (record.kind == WAL_ENTRY)
             wal__cut_from(&old->extents, record.index); /* a gap may hide a truncation */
         wal__track(&old->extents, &record, place);
@@ -475,7 +470,7 @@ static status copy_entry(void *context, const struct wal_record *entry, struct d
     struct wal_record record = *entry;
     record.payload = arena_copy(&copying->arena, entry->payload);
     if (record.payload.data == NULL)
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     copying->records[copying->count++] = record;
     copying->bytes += entry->payload.size;
     return OK;
@@ -487,7 +482,7 @@ static status copy_entries(struct salvage *s, uint64_t last, struct diag *diag)
     uint64_t first = s->wal->state.snapshot_index + 1;
     copying.records = ARENA_ARRAY(&s->arena, struct wal_record, COPY_RECORDS);
     if (copying.records == NULL)
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     wal__cut_from(&s->old->extents, last + 1);
     arena_init(&copying.arena, s->old->allocator, ARENA_MAX);
     status result = wal_read(s->old, first, copy_entry, &copying, diag);
@@ -545,7 +540,7 @@ static status rewrite(struct salvage *s, struct diag *diag)
     wal->superblock.first_epoch = u64_max(s->epoch_max, wal->superblock.last_epoch) + 1;
     wal->rewriting = true;
     if (!wal__segments_reserve(wal, 1))
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     TRY(wal__add_spare(wal, diag));
     TRY(wal__roll(wal, diag));
     TRY(copy_entries(s, last, diag));
@@ -612,7 +607,7 @@ status wal__salvage(struct wal *wal, struct diag *diag)
     reset(wal);
     s.old = view_of(wal);
     if (s.old == NULL)
-        return out_of_memory(diag);
+        return NO_MEMORY(diag);
     arena_init(&s.arena, wal->allocator, ARENA_MAX);
     status result = scan(&s, diag);
     if (is_ok(result))

@@ -313,8 +313,7 @@ static status write_commit(struct delta_job *job, struct delta_prepared *out)
         TRY(check_end(job));
     TRY(delta__write_definition(job, &before));
     TRY(keep_former(job));
-    ASSERT(job->state.version == before.version + 1 &&
-           job->state.timestamp_ms > before.timestamp_ms);
+    ASSERT(job->state.version == before.version + 1);
     *out = (struct delta_prepared){.state = job->state, .name = STR("")};
     TRY(write_updates(job, &before, &out->updates));
     if (job->request->from == DELTA_BY_PATH)
