@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * zone.c - see zone.h. A file has a table of changes. After the table it has a rule for all times
- * after the last change, in POSIX's form: "CET-1CEST,M3.5.0,M10.5.0/3".
+ * zone.c - reads a time zone file. A file has a table of changes. After the table it has a rule for
+ * all times after the last change, in POSIX's form: "CET-1CEST,M3.5.0,M10.5.0/3".
  *
  * https://www.rfc-editor.org/rfc/rfc8536 section 3; POSIX.1-2017, chapter 8.3, TZ.
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sample_rows.c - see sample_rows.h. It reads files as a compaction does, so deletes, field ids and
- * defaults hold.
+ * sample_rows.c - reads a sample of a table's rows. It reads files as a compaction does, so
+ * deletes, field ids and defaults hold.
  */
 #include "worker/sample_rows.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * snapshot_commit.c - see snapshot_commit.h. Files are durable before a commit names them.
+ * snapshot_commit.c - stores a snapshot's files, and commits it. Files are durable before a commit
+ * names them.
  */
 #include "worker/snapshot_commit.h"
 

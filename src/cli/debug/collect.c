@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * collect.c - see collect.h. Every request has a time limit, and none needs a leader.
+ * collect.c - asks each node for its records. Every request has a time limit, and none needs a
+ * leader.
  *
  * Members know each other's API addresses. The API port of each says where its admin port is.
  */

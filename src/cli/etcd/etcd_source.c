@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_source.c - see etcd_source.h. A snapshot comes through etcd's JSON gateway, one line for
- * each piece, into a temporary file without a name.
+ * etcd_source.c - reads an etcd snapshot from a file or a server. A snapshot comes through etcd's
+ * JSON gateway, one line for each piece, into a temporary file without a name.
  */
 #include "cli/etcd/etcd_source.h"
 

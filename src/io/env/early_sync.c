@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * early_sync.c - see early_sync.h. sync_file_range makes nothing durable. The owner of the files
- * still calls fsync at their end.
+ * early_sync.c - starts writing files to the disk early. sync_file_range makes nothing durable. The
+ * owner of the files still calls fsync at their end.
  */
 #include "io/env/early_sync.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * origin.c - see origin.h. The file has one line: "INODE BIRTH_NS", or "copy".
+ * origin.c - records the identity of a data folder. The file has one line: "INODE BIRTH_NS", or
+ * "copy".
  */
 #include "io/env/origin.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hold.c - see hold.h. hwloc binds nothing by a topology from a file, so this asks the kernel.
+ * hold.c - locks GPUs, and binds a task near them. hwloc binds nothing by a topology from a file,
+ * so this asks the kernel.
  */
 #include "io/gpu/hold.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * amazon.c - see amazon.h. The table has the same data as that of the SDKs
- * (botocore/data/partitions.json).
+ * amazon.c - finds the partition and the domain of an AWS region. The table has the same data as
+ * that of the SDKs (botocore/data/partitions.json).
  */
 #include "io/object_store/amazon.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * parts.c - see parts.h. Memory holds one piece of an object at a time, or two when objects are
- * compared.
+ * parts.c - composes and compares objects through memory. Memory holds one piece of an object at a
+ * time, or two when objects are compared.
  */
 #include "io/object_store/parts.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * proposal.c - see proposal.h. A library of its own: the node itself does not use commands.
+ * proposal.c - submits a command to the node. A library of its own: the node itself does not use
+ * commands.
  */
 #include "replica/node/proposal.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rise.c - see rise.h. What the operator cannot overrule is named before a hold.
+ * rise.c - finds what holds the cluster's version back. What the operator cannot overrule is named
+ * before a hold.
  */
 #include "replica/node/rise.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * folder_token.c - see folder_token.h. The file is not synced: a start writes a lost one again.
+ * folder_token.c - writes and withdraws the bootstrap token. The file is not synced: a start writes
+ * a lost one again.
  */
 #include "server/auth/folder_token.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * bundle.c - see bundle.h. All files of the archive lie in one folder, and those of a node in
- * nodes/NUMBER-NAME below it.
+ * bundle.c - writes and reads a diagnostic bundle. All files of the archive lie in one folder, and
+ * those of a node in nodes/NUMBER-NAME below it.
  */
 #include "server/recorder/bundle.h"
 

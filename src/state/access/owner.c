@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * owner.c - see owner.h. The facts: {"groups":[..],"address":"..","until-ms":N,"named":true}.
+ * owner.c - checks privileges in the name of a task's owner. The facts:
+ * {"groups":[..],"address":"..","until-ms":N,"named":true}.
  *
  * O1  The stored groups and the stored address count for grants and for forbids.
  * O2  The groups are certain only until the token that named them has ended. After that the owner

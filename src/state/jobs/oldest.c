@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * oldest.c - see oldest.h. The keys of ready and of running tasks end with the task's id.
+ * oldest.c - finds the tasks that have waited or run longest. The keys of ready and of running
+ * tasks end with the task's id.
  */
 #include "state/jobs/oldest.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * prices.c - see prices.h. docs/cost.md says where tarn's own prices come from.
+ * prices.c - reads and stores the price sheet. docs/cost.md says where tarn's own prices come from.
  */
 #include "state/usage/prices.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * actions.c - see actions.h. A large commit is read in pieces, so memory follows its longest line.
+ * actions.c - reads the actions of commits and checkpoints. A large commit is read in pieces, so
+ * memory follows its longest line.
  */
 #include "table/delta/actions.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vector.c - see vector.h. Z85: https://rfc.zeromq.org/spec/32/
+ * vector.c - reads and writes Delta's deletion vectors. Z85: https://rfc.zeromq.org/spec/32/
  */
 #include "table/delta/vector.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * decode.c - see decode.h. Every loop ends after the number of values that the page announces.
+ * decode.c - decodes the levels and values of a Parquet page. Every loop ends after the number of
+ * values that the page announces.
  */
 #include "table/parquet/decode.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * layout.c - see layout.h. The default sizes are Iceberg's.
+ * layout.c - reads a table's settings for Parquet files. The default sizes are Iceberg's.
  *
  * Its default of 20,000 rows in a page is left to the writer: such small pages cost DuckDB more
  * time.

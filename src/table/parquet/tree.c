@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tree.c - see tree.h. parquet_open has checked that the elements form a tree of bounded depth.
+ * tree.c - builds the tree of a Parquet schema. parquet_open has checked that the elements form a
+ * tree of bounded depth.
  *
  * Format: https://github.com/apache/parquet-format/blob/master/LogicalTypes.md ("Nested Types")
  */

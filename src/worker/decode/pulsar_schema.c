@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pulsar_schema.c - see pulsar_schema.h. The broker tells a type, a text and properties.
+ * pulsar_schema.c - chooses a decoder for a Pulsar schema. The broker tells a type, a text and
+ * properties.
  *
  * AVRO             the text is the schema.
  * JSON             the text is a schema of Avro, too, but the messages are JSON.

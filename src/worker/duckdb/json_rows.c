@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * json_rows.c - see json_rows.h. The library's reader of JSON is built into it.
+ * json_rows.c - writes JSON rows as Parquet with DuckDB. The library's reader of JSON is built into
+ * it.
  */
 #include "worker/duckdb/json_rows.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * read_rows.c - see read_rows.h. The files are scanned as those of a table that has only the wanted
- * columns.
+ * read_rows.c - reads live rows with DuckDB. The files are scanned as those of a table that has
+ * only the wanted columns.
  */
 #include "worker/duckdb/read_rows.h"
 

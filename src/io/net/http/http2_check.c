@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * http2_check.c - see http2_check.h. The sets of characters are those of nghttp2.
+ * http2_check.c - checks the headers of an HTTP/2 request. The sets of characters are those of
+ * nghttp2.
  */
 #include "io/net/http/http2_check.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sharing.c - see sharing.h. A message is MARK and a JSON array; its answer is a JSON array.
+ * sharing.c - sends conditions between members. A message is MARK and a JSON array; its answer is a
+ * JSON array.
  */
 #include "server/api/admin/sharing.h"
 

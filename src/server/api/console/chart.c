@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * chart.c - see chart.h. Values come from clients, so each is brought into the picture's range.
+ * chart.c - draws the console's charts. Values come from clients, so each is brought into the
+ * picture's range.
  */
 #include "server/api/console/chart.h"
 

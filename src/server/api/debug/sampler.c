@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sampler.c - see sampler.h. It samples each second; less often if a sample is expensive.
+ * sampler.c - takes a node's status and metrics. It samples each second; less often if a sample is
+ * expensive.
  */
 #include "server/api/debug/sampler.h"
 

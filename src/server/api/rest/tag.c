@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * tag.c - see tag.h. Clients send tags with and without quotes.
+ * tag.c - makes and compares entity tags. Clients send tags with and without quotes.
  */
 #include "server/api/rest/tag.h"
 

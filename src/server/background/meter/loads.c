@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * loads.c - see loads.h. A message is MARK, and for each table the six numbers of struct count as
- * varints.
+ * loads.c - counts loads and scans, and sends them to the leader. A message is MARK, and for each
+ * table the six numbers of struct count as varints.
  */
 #include "server/background/meter/loads.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * file_users.c - see file_users.h. It asks the same tables that the gate would ask.
+ * file_users.c - finds the tables that reference one file. It asks the same tables that the gate
+ * would ask.
  */
 #include "server/background/removal/file_users.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * foreign_table.c - see foreign_table.h. A folder may have thousands of old metadata files of the
- * table itself. Only the beginning of these is read, since most writers put the table's uuid there.
+ * foreign_table.c - recognizes the metadata of tables outside the catalog. A folder may have
+ * thousands of old metadata files of the table itself. Only the beginning of these is read, since
+ * most writers put the table's uuid there.
  */
 #include "server/background/removal/foreign_table.h"
 

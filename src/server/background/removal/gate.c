@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * gate.c - see gate.h. The checks are in delete_batch.c. This file says for each reason who may
- * need a file.
+ * gate.c - deletes files for all other parts of a node. The checks are in delete_batch.c. This file
+ * says for each reason who may need a file.
  *
  * Old metadata files and unused manifest lists are deleted with every commit, and no manifest names
  * such a file. So the rows of the tables are enough to judge them, and no manifest is read. Only

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cause.c - see cause.h. Row T <id> j: struct deletion_cause as JSON.
+ * cause.c - stores why files are deleted. Row T <id> j: struct deletion_cause as JSON.
  */
 #include "state/catalog/removal/cause.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * restored.c - see restored.h. Row R <path within the warehouse>: struct restored_path as JSON.
+ * restored.c - stores the paths that no deleter may touch. Row R <path within the warehouse>:
+ * struct restored_path as JSON.
  */
 #include "state/catalog/removal/restored.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * screen.c - see screen.h. Row T <id> x: struct screen_mark as JSON. Row X <uuid>: the same, of a
- * table that has left the catalog.
+ * screen.c - marks the tables whose commits need a check of their files. Row T <id> x: struct
+ * screen_mark as JSON. Row X <uuid>: the same, of a table that has left the catalog.
  *
  * Each evaluation of a request adds the same things in the same order. So one walk along the list
  * finds them again.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * preview.c - see preview.h. All messages wait as samples of their tables. Then each table is
- * loaded or guessed, and gets its rows in memory.
+ * preview.c - makes the dry run of a pipeline. All messages wait as samples of their tables. Then
+ * each table is loaded or guessed, and gets its rows in memory.
  */
 #include "worker/ingest/preview/preview.h"
 

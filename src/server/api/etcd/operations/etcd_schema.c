@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * etcd_schema.c - see etcd_schema.h. The numbers of fields are those of
+ * etcd_schema.c - describes etcd's API for gRPC reflection. The numbers of fields are those of
  * https://github.com/protocolbuffers/protobuf/blob/main/src/google/protobuf/descriptor.proto
  */
 #include "server/api/etcd/operations/etcd_schema.h"
