@@ -7,6 +7,7 @@
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/command/owned.h"
+#include "state/jobs/kinds.h"
 #include "state/jobs/names.h"
 #include "state/usage/charge.h"
 
@@ -291,4 +292,17 @@ status command_evaluate(struct command *command, const struct command_entry *ent
     if (command->was_refused)
         audit_refusal(command, &context.access, result);
     return result;
+}
+
+const char *maintenance_kind_name(enum maintenance_kind kind)
+{
+    static const enum jobs_kind_id ids[MAINTENANCE_KINDS] = {
+        [MAINTENANCE_COMPACT] = JOBS_KIND_COMPACT,
+        [MAINTENANCE_MANIFESTS] = JOBS_KIND_MANIFESTS,
+        [MAINTENANCE_EXPIRE] = JOBS_KIND_EXPIRE,
+        [MAINTENANCE_ROWS] = JOBS_KIND_ROWS,
+        [MAINTENANCE_TIERS] = JOBS_KIND_TIERS,
+        [MAINTENANCE_ORPHANS] = JOBS_KIND_ORPHANS,
+        [MAINTENANCE_STATISTICS] = JOBS_KIND_STATISTICS};
+    return jobs_kind_name(ids[kind]);
 }

@@ -23,6 +23,7 @@
 #include "state/access/audit.h"
 #include "state/access/requests.h"
 #include "state/catalog/catalog.h"
+#include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/etcd/fence.h"
 #include "state/etcd/keyspace.h"
 #include "state/pipelines/pipelines.h"
@@ -129,3 +130,6 @@ status command_submit_delta(struct jobs_context *jobs, const char *kind,
  * 0. */
 void command_write_table(struct buf *buf, struct str warehouse, const struct catalog_ident *ident);
 uint64_t command_table_hash(struct str warehouse, const struct catalog_ident *ident);
+
+/* The kind of task that does this maintenance, such as "compact". */
+const char *maintenance_kind_name(enum maintenance_kind kind);

@@ -14,6 +14,12 @@ static const struct jobs_kind kinds[JOBS_KINDS] = {
 #include "state/jobs/kinds.def"
 };
 
+const char *jobs_kind_name(enum jobs_kind_id id)
+{
+    ASSERT(id < JOBS_KINDS);
+    return kinds[id].name;
+}
+
 const struct jobs_kind *jobs_kind_find(struct str name)
 {
     for (size_t i = 0; i < JOBS_KINDS; i++)

@@ -31,6 +31,7 @@ struct jobs_kind {
     bool is_offloaded;  /* Only tarn makes such a task, and the leader waits for it. */
 };
 
+const char *jobs_kind_name(enum jobs_kind_id id);
 /* NULL: the kind is not one of tarn's own. */
 const struct jobs_kind *jobs_kind_find(struct str name);
 /* The queue in which such a task waits unless it names another one. NULL: as jobs_kind_find. */

@@ -23,15 +23,6 @@ enum {
 static const uint64_t hour_ms = UINT64_C(3600) * 1000;
 static const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
 
-const char *maintenance_kind_name(enum maintenance_kind kind)
-{
-    static const char *const names[] = {
-        "compact",           "rewrite-manifests",  "expire-snapshots",
-        "expire-rows",       "move-storage-class", "remove-orphans",
-        "compute-statistics"};
-    return names[kind];
-}
-
 /* --- rows --- */
 
 static status read_row(struct check *check, enum key_part part, const struct json **out)

@@ -20,8 +20,6 @@ enum maintenance_kind {
     MAINTENANCE_STATISTICS, /* the table has statistics, and many rows are newer */
     MAINTENANCE_KINDS
 };
-/* "compact", "rewrite-manifests", "expire-snapshots", ...: the kinds of the tasks. */
-const char *maintenance_kind_name(enum maintenance_kind kind);
 
 struct maintenance_advice {
     bool is_due;
