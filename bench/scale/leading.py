@@ -55,7 +55,7 @@ def busy(parent: str, count: int) -> None:
     with tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=parent) as folder, \
             both.start("--worker", "off", "--measure-every", "1d", folder=folder) as lake:
         os.sched_setaffinity(0, cores[-1:])
-        lake.world.worker()
+        lake.world.worker().until_registered()
         lake.create("small", {})
         make_table(f"{lake.root}/large/ns/large", count)
         os.sync()
@@ -67,6 +67,7 @@ def busy(parent: str, count: int) -> None:
             "a checkpoint": lambda: lake.task("tidy-delta-log", "large")}
         spent = [each for name, work in steps.items()
                  for each in commits_during(lake, f"commits beside {name} of {count} files", work)]
+        assert "offload.taken_back" not in lake.world.said(), "the leader has done the work itself"
     os.sched_setaffinity(0, cores)
     say("goals", "busy_leader_p99_ratio", p99(spent) / p99(idle), "ratio")
 

@@ -60,7 +60,7 @@ def test_a_refused_or_cancelled_import_leaves_no_files():
 def test_the_leader_works_when_a_worker_may_not():
     with watched() as lake:
         write_delta(lake, "t", range(3))
-        lake.admin.tarn("forbid", "maintain", "on", "namespace", "ns", "to", "worker")
+        lake.admin.tarn("forbid", "maintain", "on", "namespace", "ns", "to", "local")
         register(lake, "t")
         task, = until_tasks(lake, "import-table", "cancelled")
         assert "forbidden to maintain" in lake.tarn("job", "logs", task["id"])
@@ -68,7 +68,7 @@ def test_the_leader_works_when_a_worker_may_not():
         assert ids(lake.as_iceberg("t")) == [0, 1, 2]
         # The leader waits for no task that a client has made.
         with refused("cancelled"):
-            lake.wait(lake.call("POST", TASKS, {
+            lake.wait(lake.admin.call("POST", TASKS, {
                 "kind": "tarn.copy-folder", "queue": "tables",
                 "input": {"warehouse": "lake", "folder": lake.root}})["id"])
         assert "offload.credentials" not in lake.world.said()
@@ -83,7 +83,8 @@ def test_the_leader_works_when_a_worker_has_another_version():
         with lake.store.holding(FOOTERS, lambda: register(lake, "t")) as running:
             task, = tasks(lake, "import-table")
             route = f"{TASKS}/{task['id']}/leader"
-            body = {"fence": task["fence"], "message": base64.b64encode(b"\x030.0\0\0\0\0").decode()}
+            body = {"fence": task["fence"],
+                    "message": base64.b64encode(b"\x030.0\0\0\0\0").decode()}
             assert keeper.send("POST", route, body).status_code == 404
             assert "no longer waits" in lake.send("POST", route, body | {"fence": 1}).text
             assert "another version" in lake.send("POST", route, body).text

@@ -62,6 +62,9 @@ def watched(workers=1, limit=10 * PART_FILES):
         lake.admin.tarn("warehouse", "update", "lake", "--storage", files.write(
             f"{lake.world.folder}/profile.json",
             json.dumps(minio.server().profile() | {"endpoint": lake.store.uri})))
+        lake.world.worker_token = lake.user("local").token  # It has the least that is needed.
+        lake.admin.tarn("grant", "work", "on", "server", "to", "local")
+        lake.admin.tarn("grant", "maintain", "on", "warehouse", "lake", "to", "local")
         for _ in range(workers):
             add_worker(lake)
         yield lake

@@ -8,6 +8,7 @@
  */
 #include "server/api/manage/manage_internal.h"
 #include "state/access/work.h"
+#include "state/jobs/kinds.h"
 #include "state/jobs/names.h"
 #include "state/kv/cluster_version.h"
 
@@ -80,8 +81,10 @@ status manage__check_work(struct manage_call *call, const struct jobs_work *work
     if (access->is_enforced && access_work_is_builtin(work->kind)) {
         TRY(access_work_scope(access, work, &scope));
         access_note(access, &scope);
-        TRY(access_need(access, scope.kind == ACCESS_TABLE ? &scope : ACCESS_THE_SERVER,
-                        PRIVILEGE_MAINTAIN));
+        /* Other work without a table spreads to all tables. */
+        bool is_single =
+            scope.kind == ACCESS_TABLE || jobs_kind_find(work->kind)->id == JOBS_KIND_IMPORT_PART;
+        TRY(access_need(access, is_single ? &scope : ACCESS_THE_SERVER, PRIVILEGE_MAINTAIN));
     }
     if (access->is_enforced)
         TRY(access_check_work(access, work));

@@ -21,13 +21,15 @@
 #include <stdio.h>
 
 enum { ARENA_BYTES = 64 << 20, ATTEMPTS_MAX = 3, PART_FILES_MIN = 10, PART_FILES_MAX = 10000 };
+enum { WORKERS_LOOKED_AT = 256 };
 enum { LOOK_MS = 100, CHECK_MS = 1000, UNSERVED_MS = 5000, LEAVING_MS = 30000 };
 
 /* --- the state --- */
 
 typedef status state_reader(struct jobs_context *jobs, void *user);
 
-static status read_state(struct offload *offload, state_reader *read, void *user, struct diag *diag)
+static status read_state(struct offload *offload, state_reader *reader, void *user,
+                         struct diag *diag)
 {
     struct kv_snapshot *snapshot = NULL;
     struct arena arena;
@@ -37,7 +39,7 @@ static status read_state(struct offload *offload, state_reader *read, void *user
                                 .arena = &arena,
                                 .stamp = hlc_at_ms(node_log_time_ms(offload->config.node)),
                                 .diag = diag};
-    status result = read(&jobs, user);
+    status result = reader(&jobs, user);
     arena_deinit(&arena);
     kv_snapshot_close(snapshot);
     return result;
@@ -224,6 +226,22 @@ static status give_up(struct run *run, const char *why, struct str detail)
     return OK;
 }
 
+/* The state says only who may work on all warehouses. Any other worker may have the privileges for
+ * this one, unless it has a free place and still leaves the task. */
+static status may_be_served(struct jobs_context *jobs, bool *out)
+{
+    struct jobs_worker *workers;
+    size_t count = 0;
+    TRY(jobs_is_served(jobs->view, jobs->arena, STR(OFFLOAD_QUEUE), STR(""), jobs->diag, out));
+    if (!*out)
+        TRY(jobs_list_workers(jobs, STR(""), WORKERS_LOOKED_AT, &workers, &count));
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < workers[i].queue_count; k++)
+            *out |= str_is(workers[i].queues[k], OFFLOAD_QUEUE) &&
+                    workers[i].running * 1000 >= workers[i].capacity.of[JOBS_CPU_MILLI];
+    return OK;
+}
+
 static status look(struct jobs_context *jobs, void *user)
 {
     struct wait *wait = user;
@@ -232,6 +250,10 @@ static status look(struct jobs_context *jobs, void *user)
     struct jobs_task task;
     bool is_served = true;
     TRY(jobs_get_task(jobs, run->task, &task));
+    /* A worker cancels its task when it meets the next leader. */
+    run->order->was_stopped = !node_is_leader(run->offload->config.node);
+    if (run->order->was_stopped)
+        return FAIL(jobs->diag, NOT_LEADER, "the leader has changed");
     if (task.state == JOBS_CANCELLED)
         return FAIL(jobs->diag, ILLEGAL_ARGUMENT, "its task %" PRIu64 " was cancelled", task.id);
     wait->has_worker = task.state == JOBS_RUNNING;
@@ -244,8 +266,7 @@ static status look(struct jobs_context *jobs, void *user)
         return OK;
     }
     if (waited_ms > UNSERVED_MS)
-        TRY(jobs_is_served(jobs->view, jobs->arena, task.work.queue, STR(""), jobs->diag,
-                           &is_served));
+        TRY(may_be_served(jobs, &is_served));
     return !is_served || waited_ms > run->kind->wait_s * UINT64_C(1000)
                ? give_up(run, "no worker took the task", STR(""))
                : OK;
@@ -351,6 +372,7 @@ status offload__hand_off(struct run *run)
     pthread_mutex_lock(&run->offload->lock);
     run->task = 0;
     pthread_mutex_unlock(&run->offload->lock);
+    run->order->was_stopped &= run->state == RUN_WAITS;
     if (run->state != RUN_WAITS)
         return OK;
     /* Only the task is in doubt then, and not the caller's change. */
