@@ -13,7 +13,7 @@ static void run(struct pool_task *task)
     uint64_t waited_ms = (job->env->ops->monotonic_ns(job->env) - job->queued_ns) / 1000000;
     const struct trace_scope *outer = trace_enter(&job->scope);
     status result =
-        waited_ms <= POOL_JOB_WAIT_MS_MAX
+        job->is_patient || waited_ms <= POOL_JOB_WAIT_MS_MAX
             ? job->work(job)
             : FAIL(job->diag, UNAVAILABLE,
                    "the request has waited %" PRIu64 " s for its turn, since the storage is slow "

@@ -121,7 +121,9 @@ static status make_ready(struct work *work)
     const struct delta_request *request = &work->step->request;
     struct api_call *call = work->call;
 
+    /* An engine's or a worker's ordinary commit must never wait for a worker. */
     if (call->request.op == CATALOG_TABLE_COMMIT && !call->delta.has_commit &&
+        request->from != request->to &&
         (request->state.version < 0 || request->from == DELTA_BY_PATH ||
          request->to == DELTA_BY_PATH))
         return switch_log(work);

@@ -42,6 +42,9 @@ static uint64_t what_it_waits_for(const struct api_call *call, enum job_wait wai
     struct str warehouse = call->request.warehouse;
     if (warehouse.size == 0)
         warehouse = call->api->options->default_warehouse;
+    /* All warehouses share half of the pool for this, so that workers can still be heard. */
+    if (wait == JOB_WAITS_FOR_TABLE)
+        return str_hash(warehouse) % 4 << 3 | wait;
     return wait == JOB_NEVER_WAITS ? 0 : str_hash(warehouse) << 3 | wait;
 }
 
@@ -67,6 +70,7 @@ static void run_on_pool(struct api_call *call, enum job_wait wait,
     call->work_done = done;
     call->job = (struct pool_job){.work = job_run,
                                   .done = job_done,
+                                  .is_patient = wait == JOB_WAITS_FOR_TABLE,
                                   .diag = &call->diag,
                                   .scope = http_exchange_scope(call->exchange)};
     status submitted =
