@@ -33,7 +33,8 @@ static status before_read(struct foreign_files *files, struct diag *diag)
 static status progress(struct foreign_store *store, uint64_t files, struct diag *diag)
 {
     struct offload_work *work = CONTAINER_OF(store, struct job, files.all.base)->work;
-    return (work->files_done += files) % CHECK_EVERY_FILES < files
+    return atomic_fetch_add(&work->files_done, files) % CHECK_EVERY_FILES + files >=
+                   CHECK_EVERY_FILES
                ? work->host->go_on(work, 0, diag)
                : OK;
 }

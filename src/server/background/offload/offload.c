@@ -39,7 +39,7 @@ static status go_on(struct offload_work *work, uint64_t weight, struct diag *dia
     struct run *run = CONTAINER_OF(work, struct run, work);
     struct diag why;
     why.count = 0;
-    weigh(run, run->weight += weight);
+    weigh(run, atomic_fetch_add(&run->weight, weight) + weight);
     status checked = offload__check(run, &why);
     if (!is_ok(checked))
         stop(run, checked.code, diag_message(&why, checked.code), false);
