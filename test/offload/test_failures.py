@@ -122,13 +122,33 @@ def test_late_copies_for_a_lost_leader_are_deleted():
         assert len(files.below(f"{lake.root}/ns/b")) == len(files.below(f"{lake.root}/ns")) == 40
 
 
+def test_a_paused_worker_adds_no_files_to_a_renamed_table():
+    with watched() as lake:
+        write_hive(lake, "a", 40)
+        with lake.store.holding("GET .*/a/part-020",
+                                lambda: rename(lake.hive_port, "a", "b")) as running:
+            lake.world.workers[0].pause()
+            add_worker(lake)
+        try:
+            assert "may still copy files" in running.exception().message
+            with refused("may still copy files"):
+                door.client(lake.hive_port).create_table(door.table("b"))
+        finally:
+            lake.world.workers[0].resume()
+        until_tasks(lake, "guard-folder", "cancelled")
+        door.client(lake.hive_port).create_table(door.table("b"))
+        assert len(files.below(f"{lake.root}/ns/a")) == len(files.below(f"{lake.root}/ns")) == 40
+        assert "hive.copies.late" not in lake.world.said()
+
+
 def test_a_second_attempt_does_not_bring_a_deleted_file_back():
     with watched() as lake:
         write_hive(lake, "a", 40)
-        with lake.store.holding("PUT .*/b/part-020",
+        with lake.store.holding("GET .*/a/part-020",
                                 lambda: rename(lake.hive_port, "a", "b")) as running:
             files.remove(f"{lake.root}/ns/a/part-000.parquet")
             lake.world.workers[0].kill()
+            lake.tarn("job", "cancel", tasks(lake, "guard-folder", "delayed")[0]["id"])
             lake.world.workers[0].launch()
         assert "changed while they were copied" in running.exception().message
         assert door.client(lake.hive_port).get_all_tables("ns") == ["a"]

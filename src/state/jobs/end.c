@@ -252,18 +252,12 @@ status jobs_cancel_named(struct jobs_context *context, struct str unique)
     return id == 0 ? OK : jobs_cancel(context, id);
 }
 
-status jobs_is_running(struct jobs_context *context, struct str unique, bool *out)
+status jobs_get_named(struct jobs_context *context, struct str unique, struct jobs_task *out)
 {
-    struct jobs_task task = {.state = JOBS_NO_STATE};
     uint64_t id = 0;
+    *out = (struct jobs_task){.state = JOBS_NO_STATE};
     TRY(rows__unique(context, unique, &id));
-    if (id != 0)
-        TRY(rows__task(context, id, &task));
-    struct jobs_worker worker = {.lease_until_ms = 0};
-    if (task.state == JOBS_RUNNING)
-        TRY(rows__worker(context, task.worker, &worker));
-    *out = worker.lease_until_ms > jobs__now(context);
-    return OK;
+    return id == 0 ? OK : rows__task(context, id, out);
 }
 
 status jobs_retry(struct jobs_context *context, uint64_t id)

@@ -172,6 +172,9 @@ status worker_run_offloaded(struct worker_task *task, struct diag *diag)
     job.alive_ns = task->env->ops->monotonic_ns(task->env);
     status result = work_off(&job, id);
     object_store_close(job.work.store);
+    if (id == JOBS_KIND_COPY) /* If this is lost, the folder's guard ends by its time. */
+        (void)is_ok(leader_link_tell(&job.link,
+                                     (struct offload_message){OFFLOAD_LEAVE, job.has_begun}, NULL));
     if (job.is_stopped) {
         result = job.stop;
         *diag = job.why;

@@ -139,7 +139,8 @@ static status copy_and_submit(struct hive_call *self, const struct catalog_reque
     if (seen.fingerprint != copied.found.fingerprint || seen.file_count != copied.found.copies)
         return THROW(self, 'O',
                      "The files in %.*s have changed while they were copied, so nothing was "
-                     "renamed. Stop the table's writers, and try again",
+                     "renamed. Stop the table's writers, delete any copies that stay in the new "
+                     "folder, and try again",
                      STR_ARG(str_cut(old->folder, 200)));
     TRY(hive__try(self, change)); /* the copy may have taken long */
     self->hive.may_locate = self->access.catalog.guard.may_locate;

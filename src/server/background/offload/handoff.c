@@ -7,22 +7,19 @@
  * H2  A worker's refusal, such as of a damaged file, is final. The leader would only repeat it.
  * H3  A worker may see another storage under the same name. So it must list a file that the leader
  *     lists, and the leader must find a file that the worker has written.
- * H4  The copies of a rename may be deleted only once their worker has stopped.
  */
-#include "io/env/thread.h"
 #include "io/env/wake.h"
 #include "replica/node/proposal.h"
 #include "server/background/offload/offload_internal.h"
 #include "state/catalog/ident.h"
 #include "state/command/owned.h"
-#include "state/jobs/names.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 enum { ARENA_BYTES = 64 << 20, ATTEMPTS_MAX = 3, PART_FILES_MIN = 10, PART_FILES_MAX = 10000 };
 enum { WORKERS_LOOKED_AT = 256 };
-enum { LOOK_MS = 100, CHECK_MS = 1000, UNSERVED_MS = 5000, LEAVING_MS = 30000 };
+enum { LOOK_MS = 100, CHECK_MS = 1000, UNSERVED_MS = 5000 };
 
 /* --- the state --- */
 
@@ -104,35 +101,6 @@ status offload__check(struct run *run, struct diag *diag)
     return OK;
 }
 
-/* --- copies (H4) --- */
-
-static status name_copy(struct jobs_context *jobs, struct str folder, struct str *out)
-{
-    TRY(TEXT_PRINTF(jobs->arena, *out, jobs->diag, "tarn.copy-folder:%016" PRIx64,
-                    hash128(folder, 0).low));
-    return jobs_name_reserve(jobs, out);
-}
-
-static status check_no_copy(struct jobs_context *jobs, void *folder)
-{
-    struct str unique;
-    bool is_running = false;
-    TRY(name_copy(jobs, *(struct str *)folder, &unique));
-    TRY(jobs_is_running(jobs, unique, &is_running));
-    return is_running ? FAIL(jobs->diag, UNAVAILABLE, "a worker still copies files there") : OK;
-}
-
-status offload_await_copies(struct offload *offload, struct str folder, struct diag *diag)
-{
-    for (uint32_t waited_ms = 0;; waited_ms += LOOK_MS) {
-        status result = read_state(offload, check_no_copy, &folder, diag);
-        if (result.code != STATUS_UNAVAILABLE || waited_ms >= LEAVING_MS || offload->is_stopping)
-            return result;
-        diag_reset(diag);
-        thread_pause_ms(LOOK_MS);
-    }
-}
-
 /* --- the task --- */
 
 /* The task may have ended, and a line is not worth a failure. */
@@ -176,10 +144,6 @@ static status apply_submit(struct command *command, struct command_context *cont
                              .band = is_urgent ? JOBS_INTERACTIVE : JOBS_MAINTENANCE};
     struct jobs_task task;
     TRY(write_input(order, jobs, &work.input));
-    if (order->kind == JOBS_KIND_COPY) {
-        TRY(name_copy(jobs, order->folder, &work.unique));
-        TRY(jobs_cancel_named(jobs, work.unique));
-    }
     TRY(jobs_submit(jobs, &work, 0, &task));
     pthread_mutex_lock(&run->offload->lock); /* before a worker can have the task */
     run->task = task.id;
@@ -211,7 +175,6 @@ static status apply_withdraw(struct command *command, struct command_context *co
 struct wait {
     struct run *run;
     uint64_t taken_ns; /* when a worker last had the task, or when it was made */
-    bool has_worker;   /* A worker may still be at it. */
 };
 
 static status give_up(struct run *run, const char *why, struct str detail)
@@ -255,13 +218,15 @@ static status look(struct jobs_context *jobs, void *user)
     if (run->order->was_stopped)
         return FAIL(jobs->diag, NOT_LEADER, "the leader has changed");
     if (task.state == JOBS_CANCELLED)
-        return FAIL(jobs->diag, ILLEGAL_ARGUMENT, "its task %" PRIu64 " was cancelled", task.id);
-    wait->has_worker = task.state == JOBS_RUNNING;
+        return FAIL(jobs->diag, ILLEGAL_ARGUMENT,
+                    "the task %" PRIu64 " was cancelled while %s the files", task.id,
+                    run->kind->phase);
+    bool has_worker = task.state == JOBS_RUNNING;
     if (task.state == JOBS_DONE)
         return give_up(run, "the worker has sent no result", STR(""));
-    if (task.state == JOBS_PARKED || (!wait->has_worker && task.attempt >= ATTEMPTS_MAX))
+    if (task.state == JOBS_PARKED || (!has_worker && task.attempt >= ATTEMPTS_MAX))
         return give_up(run, "the task has failed: ", task.error);
-    if (wait->has_worker) {
+    if (has_worker) {
         wait->taken_ns = now_ns;
         return OK;
     }
@@ -289,19 +254,13 @@ static bool still_waits(struct run *run)
 }
 
 /* Afterwards no other thread changes the run's outcome. */
-static void stop_hearing(const struct wait *wait)
+static void stop_hearing(struct run *run)
 {
-    struct run *run = wait->run;
-    struct offload *offload = run->offload;
-    uint64_t until_ns = offload__now_ns(offload) + LEAVING_MS * MS_NS;
-    bool may_copy = run->order->kind == JOBS_KIND_COPY && wait->has_worker &&
-                    node_is_leader(offload->config.node);
-    pthread_mutex_lock(&offload->lock);
+    pthread_mutex_lock(&run->offload->lock);
     run->is_heard = false;
-    while (run->is_answering || (may_copy && run->fence != 0 && !run->has_left &&
-                                 !offload->is_stopping && offload__now_ns(offload) < until_ns))
-        pause_a_moment(offload);
-    pthread_mutex_unlock(&offload->lock);
+    while (run->is_answering)
+        pause_a_moment(run->offload);
+    pthread_mutex_unlock(&run->offload->lock);
 }
 
 static status wait_for_worker(struct wait *wait, struct diag *diag)
@@ -359,9 +318,9 @@ status offload__hand_off(struct run *run)
     if (run->brief.witness.location.size == 0) /* An empty folder is little work. */
         return OK;
     status made = propose(run, &submit, &why);
-    struct wait wait = {run, offload__now_ns(run->offload), true};
+    struct wait wait = {run, offload__now_ns(run->offload)};
     status result = is_ok(made) ? wait_for_worker(&wait, &why) : made;
-    stop_hearing(&wait);
+    stop_hearing(run);
     check_written(run);
     if (is_ok(made) && run->state != RUN_ENDED)
         (void)is_ok(propose(run, &withdraw, &ignored));

@@ -74,10 +74,8 @@ static status hear(struct run *run, struct offload_sender sender,
                    const struct offload_message *message, struct diag *diag, struct codec *out,
                    struct offload_place *out_place)
 {
-    bool leaves = message->verb == OFFLOAD_END || message->verb == OFFLOAD_DECLINE;
     if (sender.is_running)
         run->fence = u64_max(run->fence, sender.fence);
-    run->has_left |= leaves && !sender.is_part && sender.fence == run->fence;
     if (!run->is_heard || run->state != RUN_WAITS || !sender.is_running ||
         sender.fence != run->fence || (sender.is_part && run->order->kind != JOBS_KIND_IMPORT))
         return not_waiting(sender.task, diag);

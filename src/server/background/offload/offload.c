@@ -3,6 +3,7 @@
  * offload.c - does work on the leader, and notices when it has become too large.
  */
 #include "io/env/wake.h"
+#include "server/background/offload/copy_guard.h"
 #include "server/background/offload/offload_internal.h"
 
 #include <stdio.h>
@@ -91,6 +92,8 @@ static status work_here(struct run *run)
     work->plan = codec_reader(run->order->plan, &run->arena);
     work->result = codec_writer(&result);
     status done = run->kind->run(work);
+    if (run->order->kind == JOBS_KIND_COPY && !node_is_leader(run->offload->config.node))
+        copy_guard_warn(run->offload, work->folder);
     if (run->stop != STATUS_OK)
         diag_reset(work->diag);
     TRY(stopped(run, work->diag));
@@ -120,6 +123,8 @@ static status work_anywhere(struct run *run)
     TRY(offload__hand_off(run));
     if (run->state == RUN_ENDED)
         return run->verdict;
+    if (run->order->kind == JOBS_KIND_COPY)
+        TRY(copy_guard_await(run->offload, run->order->folder, run->work.diag));
     start_over(run);
     return work_here(run);
 }
@@ -169,6 +174,7 @@ status offload_open(const struct offload_config *config, struct diag *diag, stru
     if (offload == NULL)
         return NO_MEMORY(diag);
     offload->config = *config;
+    offload->opened_ms = config->env->ops->wall_ns(config->env) / MS_NS;
     pthread_mutex_init(&offload->lock, NULL);
     wake_init(&offload->changed);
     *out = offload;

@@ -53,8 +53,6 @@ struct offload_order {
 /* `out` reads the result, in the arena. Blocks, so no snapshot of the state should be open. */
 status offload_run(struct offload *offload, struct offload_order *order, struct arena *arena,
                    struct diag *diag, struct codec *out);
-/* Waits until no worker copies into this folder for an earlier leader. UNAVAILABLE. */
-status offload_await_copies(struct offload *offload, struct str folder, struct diag *diag);
 
 /* --- for the API (messages.c) --- */
 

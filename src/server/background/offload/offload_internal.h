@@ -28,7 +28,6 @@ struct run {
     uint64_t fence;    /* of the newest attempt that has spoken */
     bool is_heard;     /* Its messages are accepted. */
     bool is_answering; /* Another thread runs order->answer. */
-    bool has_left;     /* That attempt has ended or declined. */
     enum { RUN_WAITS, RUN_ENDED, RUN_DECLINED } state;
     status verdict; /* Its message is in work.diag. */
     struct arena arena;
@@ -37,6 +36,7 @@ struct run {
 
 struct offload {
     struct offload_config config;
+    uint64_t opened_ms; /* unix time */
     atomic_bool is_stopping;
     pthread_mutex_t lock;
     pthread_cond_t changed;
