@@ -44,8 +44,12 @@ def test_an_import_goes_on_after_a_transfer_of_the_leadership():
 def test_a_refused_or_cancelled_import_leaves_no_files():
     with watched(workers=2) as lake:
         folder = write_delta(lake, "t", range(45))
-        with lake.store.holding(FOOTERS, lambda: register(lake, "t", code=1)) as running:
-            lake.tarn("job", "cancel", tasks(lake, "import-table")[0]["id"])
+        lake.admin.tarn("grant", "create,locate", "on", "warehouse", "lake", "to", "importer")
+        importer = lake.user("importer")
+        with lake.store.holding(FOOTERS, lambda: register(importer, "t", code=1)) as running:
+            task = tasks(lake, "import-table")[0]["id"]
+            assert lake.user("stranger").send("GET", f"{TASKS}/{task}").status_code == 404
+            importer.tarn("job", "cancel", task)
             assert "was cancelled" in running.result()
         until(lambda: "tarn.import-table" in [
             event["kind"] for each in lake.world.workers for event in each.events("task.lost")])

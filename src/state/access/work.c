@@ -341,10 +341,21 @@ static bool is_owner(const struct access_context *access, const struct jobs_work
     return work->owner.user.size > 0 && str_eq(work->owner.user, access->user);
 }
 
+/* Whoever imports a table may watch and cancel that work, but need not be able to do it. */
+static bool is_requester(const struct access_context *access, const struct jobs_work *work)
+{
+    const struct jobs_kind *kind = jobs_kind_find(work->kind);
+    const struct json *input = NULL;
+    return kind != NULL && kind->is_offloaded && access->user.size > 0 &&
+           is_ok(json_parse_document(access->catalog.arena, work->input, NULL, &input)) &&
+           str_eq(json_text(input, "requested-by"), access->user);
+}
+
 /* An owner that has lost its right must be able to read why its task has stopped. */
 status access_shows_task(struct access_context *access, const struct jobs_task *task, bool *out)
 {
     TRY(access_admits_task(access, task, PRIVILEGE_MAINTAIN, out));
+    *out = *out || is_requester(access, &task->work);
     if (*out || !is_owner(access, &task->work))
         return OK;
     *out = !jobs_name_is_reserved(task->work.unique);

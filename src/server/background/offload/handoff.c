@@ -128,6 +128,7 @@ static status write_input(const struct offload_order *order, struct jobs_context
         jw_end(&w);
     }
     jw_put_str(&w, "folder", order->folder);
+    jw_put_nonempty(&w, "requested-by", order->user);
     jw_end(&w);
     *out = buf_view(&input);
     return buf_finish(&input, "the input of a task", jobs->diag);
