@@ -5,6 +5,7 @@
 #include "io/env/wake.h"
 #include "server/background/offload/copy_guard.h"
 #include "server/background/offload/offload_internal.h"
+#include "state/kv/cluster_version.h"
 
 #include <stdio.h>
 
@@ -129,6 +130,22 @@ static status work_anywhere(struct run *run)
     return work_here(run);
 }
 
+static bool must_stay(const struct run *run)
+{
+    const struct offload_order *order = run->order;
+    struct node_status node;
+    if (run->offload->config.leader_files_max == 0)
+        return true;
+    /* Keys for the files in a warehouse's root would open the whole warehouse. */
+    if (str_eq(order->folder, order->warehouse->location))
+        return run->kind->needs != ACCESS_LIST;
+    if (order->kind != JOBS_KIND_COPY)
+        return false;
+    node_status(run->offload->config.node, &node);
+    return node.version <
+           CLUSTER_VERSION_0_4_1; /* An older cluster reserves no folder for copies. */
+}
+
 static void set_listed(struct run *run, bool is_listed)
 {
     struct run **at = &run->offload->first;
@@ -150,10 +167,7 @@ status offload_run(struct offload *offload, struct offload_order *order, struct 
                       {&leader, config->env, order->warehouse, NULL, order->folder, order->source,
                        &run.arena, diag, 1, config->cache},
                       offload__now_ns(offload)};
-    /* Keys for the files in a warehouse's root would open the whole warehouse. */
-    run.is_placed =
-        config->leader_files_max == 0 ||
-        (str_eq(order->folder, order->warehouse->location) && run.kind->needs != ACCESS_LIST);
+    run.is_placed = must_stay(&run);
     run.checked_ns = run.begun_ns;
     TRY(stores_get(config->stores, order->warehouse, diag, &run.work.store));
     arena_init(&run.arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);
