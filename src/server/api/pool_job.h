@@ -21,9 +21,8 @@ struct pool_job {
     void (*done)(struct pool_job *self, status result);
     struct diag *diag;        /* may be NULL */
     struct trace_scope scope; /* of the thread during `work`; zeros: none */
-    bool
-        is_patient; /* It has no time limit in the queue, because the jobs before it are long too. */
-    struct env *env; /* set by pool_job_submit, like the members below */
+    bool is_patient;          /* It has no time limit in the queue. */
+    struct env *env;          /* set by pool_job_submit, like the members below */
     uint64_t queued_ns;
     struct pool_task task;
 };
