@@ -380,6 +380,9 @@ JOBS = [
     *(Case(f"TASK_{part.upper()}", f"POST {M}/tasks/{{task}}/{part}", "server", "work",
            lambda o: o.fence | {"from": 0, "files": []}, "CommitFailedException")
       for part in ("sources", "unneeded")),
+    Case("TASK_MESSAGE", f"POST {M}/tasks/{{task}}/leader", "server", "work",
+         lambda o: o.fence | {"from": 0, "files": []}, "CommitFailedException"),
+    Case("FILE_WORK_LIST", f"GET {M}/file-work", "server", ""),
     Case("WORKER_LIST", f"GET {M}/workers", "server", "work"),
     Case("WORKER_REGISTER", f"POST {M}/workers", "server", "work",
          lambda o: {"name": o.name, "queues": [o.name]}),
