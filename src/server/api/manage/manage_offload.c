@@ -8,7 +8,6 @@
 #include "base/base64.h"
 #include "server/api/manage/manage_internal.h"
 #include "server/api/rest/vend.h"
-#include "server/background/offload/copy_guard.h"
 #include "server/background/offload/offload.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
@@ -82,8 +81,6 @@ struct hearing {
     struct manage_call *call;
     struct arena *arena;
     struct offload_sender sender;
-    struct jobs_task task; /* of the sender */
-    struct str copies;     /* the folder into which that task copies, or empty */
     struct catalog_warehouse warehouse;
     struct offload_message message;
     const char *objection; /* why this worker must not do the work; NULL: it may */
@@ -104,7 +101,6 @@ static status read_task(struct hearing *self, enum jobs_kind_id *out_kind,
         return FAIL(&call->diag, COMMIT_FAILED,
                     "this route is for the tasks for which the leader waits");
     self->sender.is_running &= task.state == JOBS_RUNNING && task.fence == self->sender.fence;
-    self->task = task;
     *out_kind = kind->id;
     return json_parse_document(self->arena, task.work.input, &call->diag, out_input);
 }
@@ -131,8 +127,6 @@ static status find_sender(struct hearing *self)
     bool has_table =
         is_ok(catalog_ident_read(json_get(input, "for"), "table", "", self->arena, NULL, &table));
     TRY(maintains(call, &self->warehouse, has_table ? &table : NULL, &may));
-    if (kind == JOBS_KIND_COPY && !self->sender.is_part)
-        self->copies = json_text(input, "folder");
     self->objection = may ? NULL : "the worker is forbidden to maintain the table";
     return OK;
 }
@@ -146,7 +140,7 @@ static status read_message(struct hearing *self)
     struct codec codec = codec_reader(bytes, self->arena);
     if (!offload_code_message(&codec, &self->message) || !is_ok(codec_finish(&codec, NULL)))
         self->objection = "the worker runs another version of tarn than the leader";
-    if (self->objection != NULL && self->message.verb != OFFLOAD_LEAVE)
+    if (self->objection != NULL)
         self->message =
             (struct offload_message){OFFLOAD_DECLINE, .bytes = str_from(self->objection)};
     return OK;
@@ -172,7 +166,7 @@ static status write_keys(struct hearing *self, const struct offload_place *place
                                        self->warehouse.storage_version,
                                        place->folder,
                                        place->needs,
-                                       self->call->access->is_enforced || self->copies.size > 0,
+                                       self->call->access->is_enforced,
                                        api->env->ops->wall_ns(api->env) / 1000000,
                                        place->source};
     bool needs_policy = place->needs == ACCESS_LIST || place->source.size > 0;
@@ -180,28 +174,12 @@ static status write_keys(struct hearing *self, const struct offload_place *place
         (profile.kind == STORAGE_S3 || !needs_policy)) {
         TRY(vend_get(api->vend, &wanted, self->arena, diag, &made));
         keys = (struct offload_keys){vend_as_client(&profile, &made), made.expires_ms};
-        if (self->call->access->is_enforced)
+        if (wanted.is_brief)
             LOG(api->log, INFO, "offload.credentials", "a worker gets credentials for its task",
                 TEXT("user", self->call->access->user), TEXT("location", place->folder),
                 U64("task", self->sender.task));
     }
     offload_code_keys(out, &keys);
-    return OK;
-}
-
-/* The guard comes before the answer, so that a leader which gives up afterwards sees it. */
-static status guard_copies(struct hearing *self)
-{
-    struct offload *offload = self->call->api->offload;
-    enum offload_verb verb = self->message.verb;
-    bool was_held = true;
-    if (verb == OFFLOAD_LEAVE)
-        TRY(copy_guard_release(offload, &self->task, self->sender.fence, &self->call->diag,
-                               &was_held));
-    else if (self->sender.is_running && (verb == OFFLOAD_KEYS || verb == OFFLOAD_ALIVE))
-        TRY(copy_guard_hold(offload, &self->task, &self->call->diag));
-    if (!was_held && self->message.number != 0)
-        copy_guard_warn(offload, self->copies);
     return OK;
 }
 
@@ -214,13 +192,11 @@ status manage__task_message(struct manage_call *call)
     struct codec answer = codec_writer(&bytes);
     TRY(find_sender(&self));
     TRY(read_message(&self));
-    kv_snapshot_close(call->snapshot); /* What follows may wait for the log or for the store. */
-    call->snapshot = NULL;
-    if (self.copies.size > 0)
-        TRY(guard_copies(&self));
-    if (self.message.verb != OFFLOAD_LEAVE)
-        TRY(offload_hear(call->api->offload, self.sender, &self.message, &call->diag, &answer,
-                         &place));
+    if (self.message.verb == OFFLOAD_ASK) { /* The answer may wait for the store. */
+        kv_snapshot_close(call->snapshot);
+        call->snapshot = NULL;
+    }
+    TRY(offload_hear(call->api->offload, self.sender, &self.message, &call->diag, &answer, &place));
     if (self.objection != NULL)
         return FAIL(&call->diag, COMMIT_FAILED, "%s", self.objection);
     if (self.message.verb == OFFLOAD_KEYS)

@@ -3,7 +3,6 @@
  * offload.c - does work on the leader, and notices when it has become too large.
  */
 #include "io/env/wake.h"
-#include "server/background/offload/copy_guard.h"
 #include "server/background/offload/offload_internal.h"
 
 #include <stdio.h>
@@ -93,7 +92,9 @@ static status work_here(struct run *run)
     work->result = codec_writer(&result);
     status done = run->kind->run(work);
     if (run->order->kind == JOBS_KIND_COPY && !node_is_leader(run->offload->config.node))
-        copy_guard_warn(run->offload, work->folder);
+        LOG(run->offload->config.log, WARN, "hive.copies.late",
+            "copies of an interrupted rename may have arrived late; check the folder",
+            TEXT("folder", work->folder));
     if (run->stop != STATUS_OK)
         diag_reset(work->diag);
     TRY(stopped(run, work->diag));
@@ -114,8 +115,6 @@ static void start_over(struct run *run)
 static status work_anywhere(struct run *run)
 {
     weigh(run, run->order->weight);
-    if (run->order->kind == JOBS_KIND_COPY) /* Its weight is known, and a second start is costly. */
-        run->is_placed = true;
     status result = work_here(run);
     if (!run->wants_worker)
         return result;
@@ -123,8 +122,6 @@ static status work_anywhere(struct run *run)
     TRY(offload__hand_off(run));
     if (run->state == RUN_ENDED)
         return run->verdict;
-    if (run->order->kind == JOBS_KIND_COPY)
-        TRY(copy_guard_await(run->offload, run->order->folder, run->work.diag));
     start_over(run);
     return work_here(run);
 }
@@ -137,8 +134,7 @@ static bool must_stay(const struct run *run)
     /* Keys for the files in a warehouse's root would open the whole warehouse. */
     if (str_eq(order->folder, order->warehouse->location))
         return run->kind->needs != ACCESS_LIST;
-    /* While a guard waits for a lost worker, the source may be dropped or renamed. The cleanup then
-     * keeps the copies (hive_leftovers.c, F4), and they can become rows of a later partition. */
+    /* A paused worker could add its copies after the rename, and they would count as rows. */
     return order->kind == JOBS_KIND_COPY;
 }
 
@@ -184,7 +180,6 @@ status offload_open(const struct offload_config *config, struct diag *diag, stru
     if (offload == NULL)
         return NO_MEMORY(diag);
     offload->config = *config;
-    offload->opened_ms = config->env->ops->wall_ns(config->env) / MS_NS;
     pthread_mutex_init(&offload->lock, NULL);
     wake_init(&offload->changed);
     *out = offload;
