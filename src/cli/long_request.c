@@ -4,8 +4,7 @@
  */
 #include "cli/long_request.h"
 
-#include "io/env/thread.h"
-#include "io/env/wake.h"
+#include "io/env/background.h"
 #include "io/offload/work.h"
 
 #include <inttypes.h>
@@ -17,10 +16,7 @@ struct long_request {
     struct cli *cli;
     const struct name *table;
     struct remote remote;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool has_ended;
+    struct background thread;
 };
 
 static struct str text_of(const struct name *name, struct arena *arena)
@@ -55,17 +51,6 @@ static void show(const struct long_request *self, const struct json *work, struc
     funlockfile(err);
 }
 
-static bool still_waits(struct long_request *self, uint64_t pause_ms)
-{
-    uint64_t at_ns = env_linux()->ops->monotonic_ns(env_linux()) + pause_ms * 1000000;
-    pthread_mutex_lock(&self->lock);
-    while (!self->has_ended && wake_wait(&self->wake, &self->lock, at_ns))
-        continue;
-    bool waits = !self->has_ended;
-    pthread_mutex_unlock(&self->lock);
-    return waits;
-}
-
 /* An older server, or another catalog, has no such route. */
 static void *watch(void *argument)
 {
@@ -74,7 +59,8 @@ static void *watch(void *argument)
     const struct json *work;
     struct arena arena;
     arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    for (uint64_t pause_ms = FIRST_MS; still_waits(self, pause_ms); pause_ms = EVERY_MS) {
+    for (uint64_t pause_ms = FIRST_MS; background_pause(&self->thread, pause_ms * 1000000);
+         pause_ms = EVERY_MS) {
         arena_reset(&arena);
         if (!is_ok(remote_manage(&self->remote, "GET", STR("/file-work"), STR(""), &arena, NULL,
                                  &reply)))
@@ -87,13 +73,6 @@ static void *watch(void *argument)
     return NULL;
 }
 
-static void destroy(struct long_request *self)
-{
-    pthread_cond_destroy(&self->wake);
-    pthread_mutex_destroy(&self->lock);
-    remote_close(&self->remote);
-}
-
 struct long_request *long_request_begin(struct cli *cli, const struct remote *catalog,
                                         const struct name *table)
 {
@@ -104,11 +83,9 @@ struct long_request *long_request_begin(struct cli *cli, const struct remote *ca
     self->table = table;
     self->remote.management = remote_api(cli->arena, catalog->uri, "management");
     self->remote.tries_max = 1;
-    pthread_mutex_init(&self->lock, NULL);
-    wake_init(&self->wake);
-    if (thread_start(&self->thread, "progress", watch, self) == 0)
+    if (is_ok(background_start(&self->thread, env_linux(), watch, self, "progress", NULL)))
         return self;
-    destroy(self);
+    remote_close(&self->remote);
     return NULL;
 }
 
@@ -116,10 +93,6 @@ void long_request_end(struct long_request *self)
 {
     if (self == NULL)
         return;
-    pthread_mutex_lock(&self->lock);
-    self->has_ended = true;
-    pthread_cond_signal(&self->wake);
-    pthread_mutex_unlock(&self->lock);
-    pthread_join(self->thread, NULL);
-    destroy(self);
+    background_close(&self->thread);
+    remote_close(&self->remote);
 }
