@@ -341,7 +341,7 @@ static bool is_owner(const struct access_context *access, const struct jobs_work
     return work->owner.user.size > 0 && str_eq(work->owner.user, access->user);
 }
 
-/* Whoever imports a table may watch and cancel that work, but need not be able to do it. */
+/* The user who has asked for an import may see and cancel its task, even without `maintain`. */
 static bool is_requester(const struct access_context *access, const struct jobs_work *work)
 {
     const struct jobs_kind *kind = jobs_kind_find(work->kind);
