@@ -91,8 +91,6 @@ def test_hive_and_hudi_tables():
         for name in ("a", "gone"):
             write_hive(lake, name, 25)
         rename(lake.hive_port, "a", "b")
-        assert not tasks(lake, "copy-folder")  # The leader copies the files itself.
-        lake.store.exchanges.clear()
         door.client(lake.hive_port).drop_table("ns", "gone", True)
         assert len(files.below(f"{lake.root}/ns")) == 25
         lake.tarn("table", "adopt", "ns.b")
@@ -101,7 +99,7 @@ def test_hive_and_hudi_tables():
         lake.tarn("table", "register", "ns.h", files.url(f"{hudi.folder}/.hoodie"))
         lake.tarn("table", "adopt", "ns.h")
         assert [each for each in files.below(hudi.folder) if each.endswith(".restore.inflight")]
-        for kind in ("list-folder", "empty-folder", "follow-log"):
+        for kind in ("copy-folder", "list-folder", "empty-folder", "follow-log"):
             until_tasks(lake, kind)
         assert not lake.store.of_nodes(r"(GET|PUT) .*\.parquet")
         assert ids(lake.as_iceberg("b")) == ids(lake.as_iceberg("h")) == list(range(25))

@@ -16,6 +16,7 @@ enum offload_verb {
     OFFLOAD_PLAN,   /* answered with a piece of the plan, from byte `number` on */
     OFFLOAD_ALIVE,  /* `number` files are done */
     OFFLOAD_ASK,    /* `bytes` is the question */
+    OFFLOAD_LEAVE,  /* A copy sends no more requests. `number` says whether it has sent any. */
     OFFLOAD_END,    /* `number` is a status, and `bytes` is the result or the reason of a refusal */
     OFFLOAD_DECLINE /* `bytes` says why this worker has stopped */
 };

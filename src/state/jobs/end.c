@@ -252,6 +252,14 @@ status jobs_cancel_named(struct jobs_context *context, struct str unique)
     return id == 0 ? OK : jobs_cancel(context, id);
 }
 
+status jobs_get_named(struct jobs_context *context, struct str unique, struct jobs_task *out)
+{
+    uint64_t id = 0;
+    *out = (struct jobs_task){.state = JOBS_NO_STATE};
+    TRY(rows__unique(context, unique, &id));
+    return id == 0 ? OK : rows__task(context, id, out);
+}
+
 status jobs_retry(struct jobs_context *context, uint64_t id)
 {
     struct jobs_task task;

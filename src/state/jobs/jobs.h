@@ -396,6 +396,8 @@ status jobs_tick(struct jobs_context *context, bool keep_leases, bool *out_more)
 status jobs_get_task(struct jobs_context *context, uint64_t id, struct jobs_task *out);
 /* The same, but NOT_FOUND for a task that the guard does not admit. */
 status jobs_get_own_task(struct jobs_context *context, uint64_t id, struct jobs_task *out);
+/* The task with this unique name that has not ended; its id is 0 if there is none. */
+status jobs_get_named(struct jobs_context *context, struct str unique, struct jobs_task *out);
 status jobs_get_worker(struct jobs_context *context, struct str name, struct jobs_worker *out);
 status jobs_get_definition(struct jobs_context *context, struct str name,
                            struct jobs_definition *out);

@@ -137,6 +137,15 @@ static bool may_pass(status failure)
     return (class_ == CLASS_RETRY && failure.code != STATUS_NOMEM) || class_ == CLASS_UNKNOWN;
 }
 
+/* The leader may be changing just now. If all tries fail, the folder's guard ends by its time. */
+static void free_folder(struct job *job)
+{
+    const struct offload_message message = {OFFLOAD_LEAVE, job->has_begun};
+    for (int tries = 0; tries < ATTEMPTS_MAX; tries++)
+        if (is_ok(leader_link_tell(&job->link, message, NULL)))
+            return;
+}
+
 static status leave(struct job *job, status failure, struct diag *diag)
 {
     struct worker_task *task = job->link.task;
@@ -172,6 +181,8 @@ status worker_run_offloaded(struct worker_task *task, struct diag *diag)
     job.alive_ns = task->env->ops->monotonic_ns(task->env);
     status result = work_off(&job, id);
     object_store_close(job.work.store);
+    if (id == JOBS_KIND_COPY)
+        free_folder(&job);
     if (job.is_stopped) {
         result = job.stop;
         *diag = job.why;

@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "server/api/manage/manage_internal.h"
 #include "server/api/rest/vend.h"
+#include "server/background/offload/copy_guard.h"
 #include "server/background/offload/offload.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
@@ -81,6 +82,8 @@ struct hearing {
     struct manage_call *call;
     struct arena *arena;
     struct offload_sender sender;
+    struct jobs_task task; /* of the sender */
+    struct str copies;     /* the folder into which that task copies, or empty */
     struct catalog_warehouse warehouse;
     struct offload_message message;
     const char *objection; /* why this worker must not do the work; NULL: it may */
@@ -101,6 +104,7 @@ static status read_task(struct hearing *self, enum jobs_kind_id *out_kind,
         return FAIL(&call->diag, COMMIT_FAILED,
                     "this route is for the tasks for which the leader waits");
     self->sender.is_running &= task.state == JOBS_RUNNING && task.fence == self->sender.fence;
+    self->task = task;
     *out_kind = kind->id;
     return json_parse_document(self->arena, task.work.input, &call->diag, out_input);
 }
@@ -127,6 +131,8 @@ static status find_sender(struct hearing *self)
     bool has_table =
         is_ok(catalog_ident_read(json_get(input, "for"), "table", "", self->arena, NULL, &table));
     TRY(maintains(call, &self->warehouse, has_table ? &table : NULL, &may));
+    if (kind == JOBS_KIND_COPY && !self->sender.is_part)
+        self->copies = json_text(input, "folder");
     self->objection = may ? NULL : "the worker is forbidden to maintain the table";
     return OK;
 }
@@ -140,7 +146,7 @@ static status read_message(struct hearing *self)
     struct codec codec = codec_reader(bytes, self->arena);
     if (!offload_code_message(&codec, &self->message) || !is_ok(codec_finish(&codec, NULL)))
         self->objection = "the worker runs another version of tarn than the leader";
-    if (self->objection != NULL)
+    if (self->objection != NULL && self->message.verb != OFFLOAD_LEAVE)
         self->message =
             (struct offload_message){OFFLOAD_DECLINE, .bytes = str_from(self->objection)};
     return OK;
@@ -166,7 +172,7 @@ static status write_keys(struct hearing *self, const struct offload_place *place
                                        self->warehouse.storage_version,
                                        place->folder,
                                        place->needs,
-                                       self->call->access->is_enforced,
+                                       self->call->access->is_enforced || self->copies.size > 0,
                                        api->env->ops->wall_ns(api->env) / 1000000,
                                        place->source};
     bool needs_policy = place->needs == ACCESS_LIST || place->source.size > 0;
@@ -174,13 +180,34 @@ static status write_keys(struct hearing *self, const struct offload_place *place
         (profile.kind == STORAGE_S3 || !needs_policy)) {
         TRY(vend_get(api->vend, &wanted, self->arena, diag, &made));
         keys = (struct offload_keys){vend_as_client(&profile, &made), made.expires_ms};
-        if (wanted.is_brief)
+        if (self->call->access->is_enforced)
             LOG(api->log, INFO, "offload.credentials", "a worker gets credentials for its task",
                 TEXT("user", self->call->access->user), TEXT("location", place->folder),
                 U64("task", self->sender.task));
     }
     offload_code_keys(out, &keys);
     return OK;
+}
+
+static status hear(struct hearing *self, struct codec *answer, struct offload_place *out)
+{
+    struct offload *offload = self->call->api->offload;
+    struct diag *diag = &self->call->diag;
+    enum offload_verb verb = self->message.verb;
+    if (verb == OFFLOAD_LEAVE && self->copies.size > 0) {
+        bool was_held = false;
+        TRY(copy_guard_release(offload, &self->task, self->sender.fence, diag, &was_held));
+        if (!was_held && self->message.number != 0)
+            copy_guard_warn(offload, self->copies);
+        return OK;
+    }
+    TRY(offload_hear(offload, self->sender, &self->message, diag, answer, out));
+    if (self->copies.size == 0 || (verb != OFFLOAD_KEYS && verb != OFFLOAD_ALIVE))
+        return OK;
+    /* Only a task for which the leader waits gets a guard. The leader must still wait afterwards,
+     * or it may have freed the folder without seeing the guard. */
+    TRY(copy_guard_hold(offload, &self->task, diag));
+    return offload_hear(offload, self->sender, &self->message, diag, answer, out);
 }
 
 status manage__task_message(struct manage_call *call)
@@ -192,11 +219,9 @@ status manage__task_message(struct manage_call *call)
     struct codec answer = codec_writer(&bytes);
     TRY(find_sender(&self));
     TRY(read_message(&self));
-    if (self.message.verb == OFFLOAD_ASK) { /* The answer may wait for the store. */
-        kv_snapshot_close(call->snapshot);
-        call->snapshot = NULL;
-    }
-    TRY(offload_hear(call->api->offload, self.sender, &self.message, &call->diag, &answer, &place));
+    kv_snapshot_close(call->snapshot); /* What follows may wait for the log or for the store. */
+    call->snapshot = NULL;
+    TRY(hear(&self, &answer, &place));
     if (self.objection != NULL)
         return FAIL(&call->diag, COMMIT_FAILED, "%s", self.objection);
     if (self.message.verb == OFFLOAD_KEYS)

@@ -3,7 +3,9 @@
  * offload.c - does work on the leader, and notices when it has become too large.
  */
 #include "io/env/wake.h"
+#include "server/background/offload/copy_guard.h"
 #include "server/background/offload/offload_internal.h"
+#include "state/kv/cluster_version.h"
 
 #include <stdio.h>
 
@@ -92,9 +94,7 @@ static status work_here(struct run *run)
     work->result = codec_writer(&result);
     status done = run->kind->run(work);
     if (run->order->kind == JOBS_KIND_COPY && !node_is_leader(run->offload->config.node))
-        LOG(run->offload->config.log, WARN, "hive.copies.late",
-            "copies of an interrupted rename may have arrived late; check the folder",
-            TEXT("folder", work->folder));
+        copy_guard_warn(run->offload, work->folder);
     if (run->stop != STATUS_OK)
         diag_reset(work->diag);
     TRY(stopped(run, work->diag));
@@ -115,6 +115,8 @@ static void start_over(struct run *run)
 static status work_anywhere(struct run *run)
 {
     weigh(run, run->order->weight);
+    if (run->order->kind == JOBS_KIND_COPY) /* Its weight is known, and a second start is costly. */
+        run->is_placed = true;
     status result = work_here(run);
     if (!run->wants_worker)
         return result;
@@ -122,6 +124,8 @@ static status work_anywhere(struct run *run)
     TRY(offload__hand_off(run));
     if (run->state == RUN_ENDED)
         return run->verdict;
+    if (run->order->kind == JOBS_KIND_COPY)
+        TRY(copy_guard_await(run->offload, run->order->folder, run->work.diag));
     start_over(run);
     return work_here(run);
 }
@@ -129,13 +133,17 @@ static status work_anywhere(struct run *run)
 static bool must_stay(const struct run *run)
 {
     const struct offload_order *order = run->order;
+    struct node_status node;
     if (run->offload->config.leader_files_max == 0)
         return true;
     /* Keys for the files in a warehouse's root would open the whole warehouse. */
     if (str_eq(order->folder, order->warehouse->location))
         return run->kind->needs != ACCESS_LIST;
-    /* A paused worker could add its copies after the rename, and they would count as rows. */
-    return order->kind == JOBS_KIND_COPY;
+    if (order->kind != JOBS_KIND_COPY)
+        return false;
+    node_status(run->offload->config.node, &node);
+    return node.version <
+           CLUSTER_VERSION_0_4_1; /* An older cluster reserves no folder for copies. */
 }
 
 static void set_listed(struct run *run, bool is_listed)
@@ -180,6 +188,7 @@ status offload_open(const struct offload_config *config, struct diag *diag, stru
     if (offload == NULL)
         return NO_MEMORY(diag);
     offload->config = *config;
+    offload->opened_ms = config->env->ops->wall_ns(config->env) / MS_NS;
     pthread_mutex_init(&offload->lock, NULL);
     wake_init(&offload->changed);
     *out = offload;

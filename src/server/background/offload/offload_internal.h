@@ -36,6 +36,7 @@ struct run {
 
 struct offload {
     struct offload_config config;
+    uint64_t opened_ms; /* unix time */
     atomic_bool is_stopping;
     pthread_mutex_t lock;
     pthread_cond_t changed;

@@ -14,6 +14,7 @@
 #include "io/offload/folders.h"
 #include "replica/node/proposal.h"
 #include "server/background/loop.h"
+#include "server/background/offload/copy_guard.h"
 #include "state/catalog/hive/hive.h"
 
 enum { BATCH_MAX = 256, ARENA_BYTES = 128 << 20, KEPT_BYTES = 64 << 10 };
@@ -301,6 +302,8 @@ static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
                                 outcome};
     struct codec summary;
 
+    if (has_copies(&batch->current))
+        TRY(copy_guard_await(batch->self->offload, batch->current.folder, batch->diag));
     batch->is_due = true;
     TRY(offload_run(batch->self->offload, &emptying.order, &batch->arena, batch->diag, &summary));
     if (!batch->is_due)
