@@ -2,16 +2,13 @@
 """Workers that die, lack rights or see other files, and leaders that change."""
 
 import base64
-import time
 
 import both
-import door
 import files
 from both import ids
 from lake import TASKS, refused
 from waiting import until
-from watched import (add_worker, register, rename, tasks, until_tasks, watched, write_delta,
-                     write_hive)
+from watched import add_worker, register, tasks, until_tasks, watched, write_delta
 
 FOOTERS, WORK = r"GET .*\.parquet", "/management/v1/file-work"
 
@@ -113,47 +110,3 @@ def test_a_single_node_starts_a_worker():
         write_delta(lake, "t", range(3))
         register(lake, "t")
         assert until_tasks(lake, "import-table")[0]["worker"] == "serve"
-
-
-def test_late_copies_for_a_lost_leader_are_deleted():
-    with watched() as lake:
-        write_hive(lake, "a", 40)
-        with lake.store.holding("PUT .*/b/part-020", lambda: rename(lake.hive_port, "a", "b")):
-            lake.world.kill_leader()
-            time.sleep(3)  # A leader that did not wait would have emptied the folder by now.
-        until_tasks(lake, "copy-folder", "cancelled")
-        until(lambda: not files.below(f"{lake.root}/ns/b"), "the leader deletes all copies")
-        rename(lake.hive_port, "a", "b")
-        assert len(files.below(f"{lake.root}/ns/b")) == len(files.below(f"{lake.root}/ns")) == 40
-
-
-def test_a_paused_worker_adds_no_files_to_a_renamed_table():
-    with watched() as lake:
-        write_hive(lake, "a", 40)
-        with lake.store.holding("GET .*/a/part-020",
-                                lambda: rename(lake.hive_port, "a", "b")) as running:
-            lake.world.workers[0].pause()
-            add_worker(lake)
-        try:
-            assert "may still copy files" in running.exception().message
-            with refused("may still copy files"):
-                door.client(lake.hive_port).create_table(door.table("b"))
-        finally:
-            lake.world.workers[0].resume()
-        until_tasks(lake, "guard-folder", "cancelled")
-        door.client(lake.hive_port).create_table(door.table("b"))
-        assert len(files.below(f"{lake.root}/ns/a")) == len(files.below(f"{lake.root}/ns")) == 40
-        assert "hive.copies.late" not in lake.world.said()
-
-
-def test_a_second_attempt_does_not_bring_a_deleted_file_back():
-    with watched() as lake:
-        write_hive(lake, "a", 40)
-        with lake.store.holding("GET .*/a/part-020",
-                                lambda: rename(lake.hive_port, "a", "b")) as running:
-            files.remove(f"{lake.root}/ns/a/part-000.parquet")
-            lake.world.workers[0].kill()
-            lake.tarn("job", "cancel", tasks(lake, "guard-folder", "delayed")[0]["id"])
-            lake.world.workers[0].launch()
-        assert "changed while they were copied" in running.exception().message
-        assert door.client(lake.hive_port).get_all_tables("ns") == ["a"]

@@ -27,9 +27,11 @@ class Store(proxy.Proxy):
     def __init__(self):
         super().__init__(minio.server().uri)
         self.pattern, self.held, self.opened = "^$", [], threading.Event()
+        self.holds_nodes = False
 
     def between(self, asked, ask):
-        if is_vended(asked) and re.search(self.pattern, f"{asked.method} {asked.path}"):
+        if ((self.holds_nodes or is_vended(asked))
+                and re.search(self.pattern, f"{asked.method} {asked.path}")):
             self.held.append(asked)
             self.opened.wait(120)
         return super().between(asked, ask)

@@ -148,6 +148,20 @@ static status compare(struct parts *first, struct parts *second, char *memory, s
     return OK;
 }
 
+status parts_match(struct object_store *self, struct str location, const struct object_part *all,
+                   size_t count, struct diag *diag, bool *out_same)
+{
+    char *memory = mem_alloc(2 * (size_t)PIECE_BYTES);
+    if (memory == NULL)
+        return NO_MEMORY(diag);
+    struct object_part there = {.source = location, .size = parts_total(all, count)};
+    struct parts first = {.store = self, .all = all, .count = count};
+    struct parts second = {.store = self, .all = &there, .count = 1};
+    status compared = compare(&first, &second, memory, diag, out_same);
+    mem_free(memory);
+    return compared;
+}
+
 status parts_settle(struct object_store *self, struct str location, const struct object_part *all,
                     size_t count, status result, struct diag *diag)
 {
@@ -158,15 +172,7 @@ status parts_settle(struct object_store *self, struct str location, const struct
     TRY(size_there(self, location, diag, &size));
     if (size != parts_total(all, count))
         return result;
-    char *memory = mem_alloc(2 * (size_t)PIECE_BYTES);
-    if (memory == NULL)
-        return FAIL(diag, NOMEM, "could not write %.*s: no memory", STR_ARG(location));
-    struct object_part there = {.source = location, .size = size};
-    struct parts first = {.store = self, .all = all, .count = count};
-    struct parts second = {.store = self, .all = &there, .count = 1};
-    status compared = compare(&first, &second, memory, diag, &same);
-    mem_free(memory);
-    TRY(compared);
+    TRY(parts_match(self, location, all, count, diag, &same));
     if (!same)
         return result;
     if (diag != NULL)

@@ -34,6 +34,9 @@ status parts_compose(struct object_store *self, struct str location, const struc
                      size_t count, struct diag *diag);
 status parts_fetch(struct object_store *self, struct str location, uint64_t size, const char *path,
                    struct diag *diag);
+/* Whether an object, which must be as large as the parts together, has their bytes. */
+status parts_match(struct object_store *self, struct str location, const struct object_part *all,
+                   size_t count, struct diag *diag, bool *out_same);
 /*
  * The final result of a try to compose. If the name was taken, an earlier try may have written the
  * object: success when it has exactly the bytes of the parts. Else `result`.

@@ -5,6 +5,7 @@
 #include "io/offload/folders.h"
 
 #include "io/net/parallel.h"
+#include "io/object_store/parts.h"
 #include "io/offload/message.h"
 
 struct walk {
@@ -145,6 +146,63 @@ status offload_copy_folder(struct offload_work *work)
     TRY(offload_each_page(work, work->source, copy_page, &walk));
     /* An earlier attempt may have copied a file that a writer has deleted since. */
     TRY(offload_each_page(work, work->folder, count_copies, &walk));
+    codec_numbers(&work->result, &walk.summary, sizeof(walk.summary));
+    return OK;
+}
+
+/* --- finding the copies of a failed rename --- */
+
+struct comparison {
+    struct offload_work *work;
+    struct object_entry file;
+    struct str original;
+    bool is_same;
+};
+
+static status compare_file(void *user, size_t index, struct diag *diag)
+{
+    struct comparison *self = (struct comparison *)user + index;
+    struct object_store *store = self->work->store;
+    struct object_part whole = {self->original};
+    TRY(self->work->host->go_on(
+        self->work, self->file.bytes / OFFLOAD_BYTES_PER_WEIGHT + OFFLOAD_REQUEST_WEIGHT, diag));
+    status result = store->ops->size(store, self->original, diag, &whole.size);
+    if (is_ok(result) && whole.size == self->file.bytes)
+        result = parts_match(store, self->file.location, &whole, 1, diag, &self->is_same);
+    self->work->files_done++;
+    if (result.code != STATUS_NOT_FOUND)
+        return result;
+    self->is_same = false;
+    diag_reset(diag);
+    return OK;
+}
+
+static status compare_page(void *user, struct object_page *page, struct arena *arena)
+{
+    struct walk *walk = user;
+    struct offload_work *work = walk->work;
+    struct comparison *all = NULL;
+    sum_up(&walk->summary, page);
+    size_t count = page->count;
+    TRY(ALLOCATE(arena, all, count + 1, work->diag));
+    for (size_t i = 0; i < count; i++) {
+        all[i] = (struct comparison){work, page->entries[i]};
+        TRY(TEXT_PRINTF(arena, all[i].original, work->diag, "%.*s%.*s", STR_ARG(work->source),
+                        STR_ARG(str_from_pos(all[i].file.location, work->folder.size))));
+    }
+    TRY(parallel_run(work->threads, count, compare_file, all, work->diag));
+    page->count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (all[i].is_same)
+            page->entries[page->count++] = all[i].file;
+    walk->summary.copies += page->count;
+    return send_page(walk, page, arena);
+}
+
+status offload_find_copies(struct offload_work *work)
+{
+    struct walk walk = {work, .summary.oldest_ms = UINT64_MAX};
+    TRY(offload_each_page(work, work->folder, compare_page, &walk));
     codec_numbers(&work->result, &walk.summary, sizeof(walk.summary));
     return OK;
 }

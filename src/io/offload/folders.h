@@ -5,7 +5,8 @@
  *
  * The plan of a listing is one number: whether the leader wants each page. It answers a page with
  * one number: whether that was enough. A folder is emptied in the same way, because only the
- * leader's gate deletes files. A copy has no plan.
+ * leader's gate deletes files. A copy has no plan. The search for copies is a listing whose pages
+ * have only the files that equal their originals.
  */
 #include "io/offload/work.h"
 
@@ -13,7 +14,7 @@
 struct folder_summary {
     uint64_t file_count, fingerprint, oldest_ms;
     uint64_t newest_ms; /* also of Hadoop's markers of folders */
-    uint64_t copies;    /* the files that the new folder has after a copy */
+    uint64_t copies;    /* the files that the new folder has after a copy, or that a search found */
 };
 
 static inline struct str folder_plan(bool sends_pages)

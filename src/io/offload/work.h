@@ -36,7 +36,7 @@ struct offload_work {
     struct env *env;
     const struct catalog_warehouse *warehouse; /* A worker knows only its name and location. */
     struct object_store *store;
-    struct str folder, source; /* canonical; only a copy has a source */
+    struct str folder, source; /* canonical; `source` has the originals of copies */
     struct arena *arena;
     struct diag *diag;
     uint32_t threads;

@@ -8,6 +8,7 @@
  * place that the catalog names, and the leader deletes the others.
  */
 #include "server/api/hive/hive_call.h"
+#include "server/background/offload/copy_guard.h"
 
 static status describe(struct hive_call *self, enum catalog_leftover_kind kind, struct str location,
                        bool is_partition, struct catalog_leftover *out)
@@ -47,7 +48,7 @@ static status finish(struct hive_call *self, const struct catalog_leftover *all,
     hive__pause(self);
     status result =
         hive__resume(self, hive_leftovers_finish(self->call.api->hive_leftovers, &self->warehouse,
-                                                 all, count, self->diag));
+                                                 all, count, HIVE_FINISH, self->diag));
     if (is_ok(result))
         return OK;
     struct str why = arena_copy(self->arena, str_from(diag_message(self->diag, result.code)));
@@ -80,7 +81,7 @@ status hive__submit_drop(struct hive_call *self, const struct catalog_request *r
     return result;
 }
 
-status hive__clear(struct hive_call *self, struct str location)
+static status clear(struct hive_call *self, struct str location, enum hive_finish how)
 {
     struct hive_leftovers *leftovers = self->call.api->hive_leftovers;
     struct str place = hive__place(self, location);
@@ -94,11 +95,17 @@ status hive__clear(struct hive_call *self, struct str location)
         turn = (struct hive_turn){self->warehouse.id, there.table};
         hive__pause(self);
         hive_leftovers_begin_turn(leftovers, &turn);
-        status result = hive_leftovers_finish(leftovers, &self->warehouse, &there, 1, self->diag);
+        status result =
+            hive_leftovers_finish(leftovers, &self->warehouse, &there, 1, how, self->diag);
         hive_leftovers_end_turn(leftovers, &turn);
         TRY(hive__resume(self, result));
     }
     return OK;
+}
+
+status hive__clear(struct hive_call *self, struct str location)
+{
+    return clear(self, location, HIVE_FINISH_FOR_NEW_OWNER);
 }
 
 /* --- moves --- */
@@ -153,6 +160,7 @@ static status move(struct hive_call *self, const struct catalog_request *request
 {
     struct hive_leftovers *leftovers = self->call.api->hive_leftovers;
     struct hive_walk there = {NULL};
+    uint64_t term = node_term(self->call.api->node);
 
     TRY(hive__walk(self, copies->folder, &there));
     if (there.found.file_count > 0)
@@ -167,11 +175,14 @@ static status move(struct hive_call *self, const struct catalog_request *request
         hive__make_folder(self, copies->folder);
         return self->hive.shares_files ? OK : finish(self, old, 1);
     }
+    if (node_term(self->call.api->node) != term || !node_is_leader(self->call.api->node))
+        copy_guard_warn(self->call.api->offload, copies->folder);
     if (self->snapshot == NULL || result.code == STATUS_COMMIT_UNKNOWN)
         return result;
     hive__pause(self);
     struct diag ignored = {0};
-    (void)is_ok(hive_leftovers_finish(leftovers, &self->warehouse, copies, 1, &ignored));
+    (void)is_ok(
+        hive_leftovers_finish(leftovers, &self->warehouse, copies, 1, HIVE_FINISH, &ignored));
     return hive__resume(self, result);
 }
 
@@ -197,8 +208,8 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
     self->hive.left = old;
     self->hive.copies = copies;
     TRY(hive__check_gate(self, from));
-    TRY(hive__clear(self, from));
-    TRY(hive__clear(self, to));
+    TRY(clear(self, from, HIVE_FINISH));
+    TRY(clear(self, to, HIVE_FINISH));
     TRY(look_at_source(self, old, &seen));
     status result = begin_turn(self, self->table.id, &turn);
     if (is_ok(result))

@@ -93,8 +93,6 @@ static status work_here(struct run *run)
     work->plan = codec_reader(run->order->plan, &run->arena);
     work->result = codec_writer(&result);
     status done = run->kind->run(work);
-    if (run->order->kind == JOBS_KIND_COPY && !node_is_leader(run->offload->config.node))
-        copy_guard_warn(run->offload, work->folder);
     if (run->stop != STATUS_OK)
         diag_reset(work->diag);
     TRY(stopped(run, work->diag));

@@ -7,7 +7,11 @@
  * F2  A file stays if it is newer than those that the change saw. Engines write the files of a new
  *     table or partition before they tell the catalog.
  * F3  A file stays if it lies in a partition of the same table. The gate knows the other tables.
- * F4  A copy is deleted only while its original exists.
+ * F4  A file counts as a copy only while its original exists and has the same bytes.
+ * F5  The row of copies stays until their folder is empty. Any other file there may be an outdated
+ *     copy or somebody's only one, so it is neither deleted nor given to a table.
+ * F6  In a cluster, the thread leaves that row for an hour, because a leader that was cut off may
+ *     still deliver a copy. A call that needs the folder ends the row earlier.
  */
 #include "server/background/removal/hive_leftovers.h"
 
@@ -17,7 +21,10 @@
 #include "server/background/offload/copy_guard.h"
 #include "state/catalog/hive/hive.h"
 
+#include <inttypes.h>
+
 enum { BATCH_MAX = 256, ARENA_BYTES = 128 << 20, KEPT_BYTES = 64 << 10 };
+enum { WATCHES_MAX = 64, WATCH_S = 3600 };
 static const uint64_t second_ns = UINT64_C(1000000000);
 
 struct hive_leftovers {
@@ -31,6 +38,13 @@ struct hive_leftovers {
     struct loop loop;
     pthread_cond_t turn_ended;
     struct hive_turn *turns; /* under the lock of `background` */
+    /* The rows that wait for late copies (F6). Only the thread uses this ring. */
+    struct {
+        uint64_t ticket, until_ns;
+    } watches[WATCHES_MAX];
+    size_t watch_count;
+    bool is_alone; /* No other node can have led. */
+    struct env *env;
 };
 
 /* --- turns --- */
@@ -81,6 +95,7 @@ struct batch {
     const struct catalog_leftover *all;
     size_t count;
     struct diag *diag;
+    enum hive_finish how;
     struct object_store *store;
     struct arena arena, scratch;
     struct buf used; /* F3: of struct str */
@@ -217,15 +232,13 @@ static status may_go(struct batch *batch, const struct object_entry *file, bool 
     if (!*out || !has_copies(leftover))
         return OK;
     *out = false;
-    if (str_ends(file->location, STR("/"))) /* a marker of Hadoop's is never copied */
-        return OK;
     struct str original =
         arena_printf(&batch->scratch, "%.*s%.*s", STR_ARG(leftover->source),
                      STR_ARG(str_from_pos(file->location, leftover->folder.size)));
     if (original.data == NULL)
         return NO_MEMORY(batch->diag);
     status found = batch->store->ops->size(batch->store, original, batch->diag, &bytes);
-    /* Delete a copy only while its original exists and has the same size (F4). */
+    /* The bytes were compared some time ago, so see that the original is still there (F4). */
     *out = is_ok(found) && bytes == file->bytes;
     if (found.code != STATUS_NOT_FOUND)
         return found;
@@ -294,6 +307,24 @@ static status take_page(struct offload_order *order, struct codec *question, str
     return batch->is_due ? delete_page(batch, &page, emptying->outcome) : OK;
 }
 
+/* This failure keeps the row, and so keeps tables and partitions out of the folder (F5). */
+static status need_empty(struct batch *batch, struct codec *result,
+                         const struct gate_outcome *outcome)
+{
+    struct folder_summary found = {.file_count = 0};
+
+    codec_numbers(result, &found, sizeof(found));
+    TRY(codec_finish(result, batch->diag));
+    uint64_t others = found.file_count - u64_min(found.copies, found.file_count) + outcome->kept;
+    if (others == 0)
+        return OK;
+    return FAIL(batch->diag, ILLEGAL_ARGUMENT,
+                "A rename into %.*s has failed, and %" PRIu64 " of the files there have no equal "
+                "original. They are outdated copies, or somebody else has written them. Move them "
+                "away or delete them, and try again",
+                STR_ARG(str_cut(batch->current.folder, 200)), others);
+}
+
 static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
 {
     struct emptying emptying = {{JOBS_KIND_EMPTY, batch->warehouse, batch->current.folder,
@@ -302,12 +333,17 @@ static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
                                 outcome};
     struct codec summary;
 
-    if (has_copies(&batch->current))
+    if (has_copies(&batch->current)) {
         TRY(copy_guard_await(batch->self->offload, batch->current.folder, batch->diag));
+        emptying.order.kind = JOBS_KIND_FIND_COPIES;
+        emptying.order.source = batch->current.source;
+    }
     batch->is_due = true;
     TRY(offload_run(batch->self->offload, &emptying.order, &batch->arena, batch->diag, &summary));
     if (!batch->is_due)
         return OK;
+    if (has_copies(&batch->current))
+        TRY(need_empty(batch, &summary, outcome));
     remove_folders(batch);
     LOG(batch->self->log, INFO, "hive.files.deleted",
         "the files that a drop or rename has left are deleted, but for those that are needed",
@@ -337,20 +373,29 @@ static status finish_batch(struct batch *batch)
         if (catalog_hive_overlap(batch->current.folder, batch->warehouse->location))
             TRY(empty_folder(batch, &batch->outcomes[i]));
     }
-    if (!has_rows)
+    if (!has_rows || batch->how == HIVE_FINISH_KEEPING_ROWS)
         return OK;
     /* Else a power cut could bring files back after their row has gone. */
     TRY(batch->store->ops->sync(batch->store, NULL, 0, batch->diag));
-    return propose(batch, &end);
+    TRY(propose(batch, &end));
+    if (batch->how != HIVE_FINISH_FOR_NEW_OWNER || !has_copies(batch->all) ||
+        batch->outcomes[0].removed == 0)
+        return OK;
+    return FAIL(batch->diag, ILLEGAL_ARGUMENT,
+                "tarn has just deleted the copies that a failed rename had left in %.*s. If you "
+                "had put the same files there, write them again. Then repeat the call",
+                STR_ARG(str_cut(batch->all->folder, 200)));
 }
 
 status hive_leftovers_finish(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
-                             const struct catalog_leftover *all, size_t count, struct diag *diag)
+                             const struct catalog_leftover *all, size_t count, enum hive_finish how,
+                             struct diag *diag)
 {
     status result = OK;
 
     for (size_t done = 0; is_ok(result) && done < count; done += BATCH_MAX) {
-        struct batch batch = {self, warehouse, all + done, u64_min(count - done, BATCH_MAX), diag};
+        struct batch batch = {self, warehouse, all + done, u64_min(count - done, BATCH_MAX),
+                              diag, how};
         arena_init(&batch.arena, allocator_heap(), ARENA_BYTES);
         arena_init(&batch.scratch, allocator_heap(), ARENA_BYTES);
         buf_init(&batch.used, &batch.arena, SIZE_MAX);
@@ -376,6 +421,26 @@ static status list_some(struct hive_leftovers *self, uint32_t warehouse, struct 
     return result;
 }
 
+/* Empties the folder now, and once more when late copies have had their time (F6). */
+static status finish_copies(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
+                            const struct catalog_leftover *copies, struct diag *diag)
+{
+    uint64_t now_ns = self->env->ops->monotonic_ns(self->env), until_ns = 0;
+
+    for (size_t i = 0; i < WATCHES_MAX; i++)
+        if (self->watches[i].ticket == copies->ticket)
+            until_ns = self->watches[i].until_ns;
+    if (now_ns < until_ns)
+        return OK;
+    if (until_ns != 0 || self->is_alone)
+        return hive_leftovers_finish(self, warehouse, copies, 1, HIVE_FINISH, diag);
+    TRY(hive_leftovers_finish(self, warehouse, copies, 1, HIVE_FINISH_KEEPING_ROWS, diag));
+    size_t at = self->watch_count++ % WATCHES_MAX;
+    self->watches[at].ticket = copies->ticket;
+    self->watches[at].until_ns = now_ns + WATCH_S * second_ns;
+    return OK;
+}
+
 /* Skips the tables at which a call is working. False: something has failed. */
 static bool finish_some(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
                         const struct catalog_leftover *all, size_t count)
@@ -385,11 +450,15 @@ static bool finish_some(struct hive_leftovers *self, const struct catalog_wareho
     for (size_t first = 0, next = 0; first < count; first = next) {
         struct hive_turn turn = {warehouse->id, all[first].table};
         struct diag diag = {0};
-        while (next < count && all[next].table == turn.table)
+        bool is_of_copies = has_copies(&all[next++]); /* Such a row must not hold up others. */
+        while (!is_of_copies && next < count && all[next].table == turn.table &&
+               !has_copies(&all[next]))
             next++;
         if (!take_turn(self, &turn, false))
             continue;
-        status result = hive_leftovers_finish(self, warehouse, all + first, next - first, &diag);
+        status result = is_of_copies ? finish_copies(self, warehouse, all + first, &diag)
+                                     : hive_leftovers_finish(self, warehouse, all + first,
+                                                             next - first, HIVE_FINISH, &diag);
         hive_leftovers_end_turn(self, &turn);
         is_well &= is_ok(result);
         if (!is_ok(result) && result.code != STATUS_CANCELLED)
@@ -429,6 +498,10 @@ static status lead(void *owner, struct arena *arena, struct diag *diag)
     struct kv_snapshot *snapshot = NULL;
     size_t count = 0;
     bool is_well = true;
+    struct node_status *node = NULL;
+    TRY(ALLOCATE(arena, node, 1, diag));
+    node_status(self->node, node);
+    self->is_alone = node->member_count <= 1;
     TRY(node_read_own(self->node, diag, &snapshot));
     status listed = catalog_warehouse_list(&snapshot->reader, arena, diag, &all, &count);
     kv_snapshot_close(snapshot);
@@ -459,8 +532,8 @@ status hive_leftovers_open(struct env *env, struct node *node, struct stores *st
 
     if (self == NULL)
         return FAIL(diag, NOMEM, "could not start the removal of the files of Hive tables");
-    *self =
-        (struct hive_leftovers){node, stores, gate, offload, options, log, .pause_ns = second_ns};
+    *self = (struct hive_leftovers){
+        node, stores, gate, offload, options, log, .pause_ns = second_ns, .env = env};
     pthread_cond_init(&self->turn_ended, NULL);
     self->loop = (struct loop){&loop_kind, self, node};
     status result = loop_start(&self->loop, env, diag);

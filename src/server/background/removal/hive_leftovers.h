@@ -30,10 +30,17 @@ void hive_leftovers_begin_turn(struct hive_leftovers *self, struct hive_turn *tu
 void hive_leftovers_end_turn(struct hive_leftovers *self, struct hive_turn *turn);
 
 struct gate_order hive_leftovers_order(const struct catalog_leftover *leftover);
+enum hive_finish {
+    HIVE_FINISH,
+    HIVE_FINISH_KEEPING_ROWS,
+    /* For one leftover. It fails after it has deleted copies, which the caller may have written. */
+    HIVE_FINISH_FOR_NEW_OWNER
+};
 /* These two need the table's turn. */
 status hive_leftovers_reserve(struct hive_leftovers *self,
                               const struct catalog_warehouse *warehouse,
                               struct catalog_leftover *copies, struct diag *diag);
 /* Deletes the files and the rows of leftovers of one table. It can be repeated. */
 status hive_leftovers_finish(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
-                             const struct catalog_leftover *all, size_t count, struct diag *diag);
+                             const struct catalog_leftover *all, size_t count, enum hive_finish how,
+                             struct diag *diag);
