@@ -27,7 +27,6 @@ status delta_columns_parse(const struct json *metadata, struct arena *arena, str
 
 struct foreign_hidden delta_hidden_columns(const struct json *configuration)
 {
-    return (struct foreign_hidden){{STR("_change_type"),
-                                    json_text(configuration, DELTA_ROW_ID_COLUMN),
+    return (struct foreign_hidden){{json_text(configuration, DELTA_ROW_ID_COLUMN),
                                     json_text(configuration, DELTA_ROW_VERSION_COLUMN)}};
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * column_ids.c - the field ids of a table's columns, and the Iceberg schema and name mapping that
- * have them.
+ * column_ids.c - the field ids of a table's columns, and the Iceberg schema that has them.
  *
  * Fields of structs are numbered before the elements of lists and maps, in the order in which Delta
  * numbers them. So a table that turns column mapping on often keeps its ids.
@@ -11,9 +10,7 @@
 
 enum {
     /* Delta's next column takes maxColumnId + 1, so ids that tarn makes up lie far above. */
-    MADE_UP_FIRST = 1000000,
-    ID_MAX = 2147000000,
-    HIDDEN_FIRST = 2147483000 /* for columns of files that the table does not have */
+    MADE_UP_FIRST = 1000000
 };
 
 struct known {
@@ -56,7 +53,7 @@ static status learn_mapping(struct binder *binder, int32_t parent, const struct 
     for (struct json_iter entries = json_iter(list); json_next(&entries, NULL, &entry);) {
         int64_t id = json_i64_or(entry, "field-id", 0);
         struct str text;
-        if (id <= 0 || id > ID_MAX)
+        if (id <= 0 || id > FOREIGN_ID_MAX)
             continue;
         for (struct json_iter names = json_iter(json_get(entry, "names"));
              json_next(&names, NULL, &name);)
@@ -106,8 +103,9 @@ static status bind_known(struct binder *binder, struct foreign_column *parent)
         if (known == NULL && !binder->is_mapped)
             known = find_respelled(binder, parent, i);
         bool is_taken = id_set_find(&binder->owners, id_key(column->given_id)) != NULL;
-        if (column->given_id > ID_MAX)
-            return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a column has an id above %d", ID_MAX);
+        if (column->given_id > FOREIGN_ID_MAX)
+            return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a column has an id above %d",
+                        FOREIGN_ID_MAX);
         if (column->given_id != 0 && (known != NULL ? known->id != column->given_id : is_taken)) {
             binding->has_other_ids = true;
             return FAIL(binder->diag, ILLEGAL_ARGUMENT,
@@ -130,7 +128,7 @@ static status bind_new(struct binder *binder, struct foreign_column *parent, boo
     for (size_t i = 0; i < parent->child_count; i++) {
         struct foreign_column *column = &parent->children[i];
         if (column->id < 0 && (takes_all || parent->type.kind == SCHEMA_STRUCT)) {
-            if (*last >= ID_MAX)
+            if (*last >= FOREIGN_ID_MAX)
                 return FAIL(binder->diag, ILLEGAL_ARGUMENT, "the table has used up its field ids");
             *last = (int32_t)i64_max(*last + 1, binder->is_mapped ? MADE_UP_FIRST : 0);
             column->id = *last;
@@ -158,120 +156,6 @@ out:
     id_set_deinit(&binder.names);
     id_set_deinit(&binder.owners);
     return result;
-}
-
-/* --- the name mapping --- */
-
-int32_t foreign_mapped_id(const struct json *names, struct str name)
-{
-    const struct json *entry, *one;
-    struct str text;
-    for (struct json_iter entries = json_iter(names); json_next(&entries, NULL, &entry);)
-        for (struct json_iter iter = json_iter(json_get(entry, "names"));
-             json_next(&iter, NULL, &one);)
-            if (json_as_str(one, &text) && str_eq(text, name))
-                return (int32_t)json_i64_or(entry, "field-id", 0);
-    return 0;
-}
-
-static void write_entry(struct buf *out, int32_t id, struct str name)
-{
-    buf_printf(out, "%s{\"field-id\":%d,\"names\":[", str_ends(buf_view(out), STR("[")) ? "" : ",",
-               id);
-    json_write_string(out, name);
-    buf_byte(out, ']');
-}
-
-/* Keeps the entries of dropped columns, for old snapshots and so that no id is used twice. */
-static void write_former(const struct foreign_column *parent, struct buf *out)
-{
-    const struct json *entry;
-    size_t at = 0;
-    for (struct json_iter iter = json_iter(parent->names); json_next(&iter, NULL, &entry); at++) {
-        int64_t id = json_i64_or(entry, "field-id", 0);
-        struct str name = STR("");
-        if (id <= 0 || id > ID_MAX || foreign_child_with_id(parent, (int32_t)id, at) != NULL)
-            continue;
-        (void)json_as_str(json_at(json_get(entry, "names"), 0), &name);
-        const struct foreign_column *heir = foreign_child_named(parent, name, 0);
-        if (heir != NULL && str_eq(heir->physical, name))
-            continue;
-        buf_byte(out, ',');
-        json_write(out, entry);
-    }
-}
-
-/* Hive writes all names in lower case. Hudi, Hive and Arrow have their own names for a list's
- * element (footers.c). */
-static void write_other_names(const struct foreign_column *parent, struct str name, struct buf *out)
-{
-    size_t end = --out->size;
-    if (parent->type.kind == SCHEMA_LIST) {
-        buf_str(out, STR(",\"array\",\"array_element\",\"bag\",\"item\"]"));
-        return;
-    }
-    bool differs = false;
-    buf_byte(out, ',');
-    json_write_string(out, name);
-    for (size_t i = end; i < out->size; i++) {
-        bool is_upper = out->data[i] >= 'A' && out->data[i] <= 'Z';
-        out->data[i] = (char)(out->data[i] + (is_upper ? 'a' - 'A' : 0));
-        differs |= is_upper;
-    }
-    out->size = differs ? out->size : end;
-    buf_byte(out, ']');
-}
-
-/* The files of old snapshots still have the column's former spellings. */
-static void write_spellings(const struct foreign_column *column, bool is_hive_style,
-                            struct buf *out)
-{
-    const struct json *item;
-    struct str name;
-    for (struct json_iter iter = json_iter(column->spellings);
-         out->failed == STATUS_OK && json_next(&iter, NULL, &item);) {
-        if (!json_as_str(item, &name) || !str_eq_nocase(name, column->physical) ||
-            str_eq(name, column->physical) || (is_hive_style && foreign_is_lower_case(name)))
-            continue;
-        out->data[out->size - 1] = ',';
-        json_write_string(out, name);
-        buf_byte(out, ']');
-    }
-}
-
-static void write_entries(const struct foreign_column *parent, bool is_hive_style, struct buf *out)
-{
-    buf_byte(out, '[');
-    for (size_t i = 0; i < parent->child_count; i++) {
-        const struct foreign_column *column = &parent->children[i];
-        write_entry(out, column->id, column->physical);
-        if (is_hive_style && out->failed == STATUS_OK)
-            write_other_names(parent, column->physical, out);
-        write_spellings(column, is_hive_style, out);
-        if (column->child_count > 0) {
-            buf_str(out, STR(",\"fields\":"));
-            write_entries(column, is_hive_style, out);
-            buf_byte(out, ']');
-        }
-        buf_byte(out, '}');
-    }
-    write_former(parent, out);
-}
-
-void foreign_write_mapping(const struct foreign_columns *columns,
-                           const struct foreign_hidden *of_files, struct buf *out)
-{
-    const struct str *hidden = of_files->names;
-    write_entries(&columns->root, columns->is_hive_style, out);
-    for (size_t i = 0; i < FOREIGN_HIDDEN_MAX; i++) {
-        int32_t known = foreign_mapped_id(columns->root.names, hidden[i]);
-        if (hidden[i].size == 0 || foreign_child_named(&columns->root, hidden[i], 0) != NULL ||
-            (known > 0 && known <= ID_MAX))
-            continue;
-        write_entry(out, HIDDEN_FIRST + (int32_t)i, hidden[i]);
-        buf_byte(out, '}');
-    }
-    buf_byte(out, ']');
 }
 
 /* --- the schema --- */

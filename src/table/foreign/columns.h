@@ -10,6 +10,8 @@
 #include "table/foreign/store.h"
 
 enum { FOREIGN_DEPTH_MAX = 30, FOREIGN_COLUMNS_MAX = 100000 };
+/* Higher ids are for the columns of files that the table does not have. */
+enum { FOREIGN_ID_MAX = 2147000000 };
 /* With column mapping, Spark gives ids to a file's fields, but not to what is in lists and maps. */
 #define FOREIGN_MISSING_IDS "tarn.allowMissingFieldIds"
 
@@ -64,17 +66,6 @@ struct foreign_binding {
 /* Gives each column its id. ILLEGAL_ARGUMENT, NOMEM. */
 status foreign_columns_bind(struct foreign_columns *columns, struct foreign_binding *binding,
                             struct allocator *allocator, struct diag *diag);
-/* Columns that files have, but the table does not. PyIceberg fails unless they have ids too. The
- * place of a name decides its id, and a name may be empty. */
-enum { FOREIGN_HIDDEN_MAX = 6 };
-struct foreign_hidden {
-    struct str names[FOREIGN_HIDDEN_MAX];
-};
-/* Writes the name mapping of bound columns. */
-void foreign_write_mapping(const struct foreign_columns *columns,
-                           const struct foreign_hidden *of_files, struct buf *out);
-/* The id that a list of a name mapping gives to a name; 0: none. */
-int32_t foreign_mapped_id(const struct json *names, struct str name);
 /* Writes Iceberg's schema. It keeps the identifier fields of `before`, which may be NULL, if it
  * still has them. */
 void foreign_write_iceberg_schema(const struct foreign_columns *columns, const struct json *before,

@@ -115,6 +115,20 @@ static status define_mapping(struct foreign_draft *draft, const struct foreign_h
     return OK;
 }
 
+status foreign_draft_learn(struct foreign_draft *draft, const struct json *names,
+                           struct arena *scratch)
+{
+    const struct json *mapping;
+    struct buf text;
+    buf_init(&text, scratch, TEXT_BYTES_MAX);
+    TRY(foreign_merge_mappings(draft->mapping, names, draft->diag, &text));
+    TRY(json_parse_buf(&text, draft->diag, &mapping));
+    if (json_equal(mapping, draft->mapping))
+        return OK;
+    foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&text), &draft->own_updates);
+    return json_copy(draft->arena, mapping, draft->diag, &draft->mapping);
+}
+
 /* --- the partition spec --- */
 
 static int32_t partition_field_id(struct table *table, int32_t source)
@@ -171,8 +185,8 @@ static status add_spec(struct foreign_draft *draft, struct buf *updates)
     return OK;
 }
 
-/* The format's writers do not know Iceberg's hidden partitions. Their files join a spec without
- * fields, which does not become the default. */
+/* The format's writers do not know Iceberg's hidden partitions. A file with rows of several
+ * such partitions joins a spec without them, which does not become the default. */
 static status define_spec(struct foreign_draft *draft, bool is_partitioned_anew)
 {
     struct table *table = &draft->table;
@@ -231,12 +245,7 @@ status foreign_draft_define(struct foreign_draft *draft,
 status foreign_draft_define_by_name(struct foreign_draft *draft, struct str schema,
                                     const struct json *partitions, bool *out_is_new)
 {
-    /* A Hive table may consist of files that Hudi has written. */
-    struct foreign_definition definition = {
-        .columns.is_hive_style = true,
-        .hidden.names = {STR("_hoodie_commit_time"), STR("_hoodie_commit_seqno"),
-                         STR("_hoodie_record_key"), STR("_hoodie_partition_path"),
-                         STR("_hoodie_file_name"), STR("_hoodie_operation")}};
+    struct foreign_definition definition = {.columns.is_hive_style = true};
     TRY(foreign_columns_parse(&definition.columns, schema, partitions, draft->arena, draft->diag));
     return foreign_draft_define(draft, &definition, out_is_new);
 }

@@ -7,8 +7,8 @@
  * A list of updates is a buffer in which a comma stands before each update. After a failure, a
  * draft must be opened or created again.
  */
-#include "table/foreign/columns.h"
 #include "table/foreign/keys.h"
+#include "table/foreign/mapping.h"
 #include "table/foreign/properties.h"
 #include "table/parquet/metrics.h"
 
@@ -61,6 +61,10 @@ status foreign_draft_define(struct foreign_draft *draft,
  * foreign_columns_parse. */
 status foreign_draft_define_by_name(struct foreign_draft *draft, struct str schema,
                                     const struct json *partitions, bool *out_is_new);
+
+/* Adds these names of a file's columns to the name mapping (mapping.h). */
+status foreign_draft_learn(struct foreign_draft *draft, const struct json *names,
+                           struct arena *scratch);
 
 /* --- documents.c --- */
 

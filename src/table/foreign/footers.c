@@ -7,6 +7,7 @@
  */
 #include "table/foreign/footers.h"
 
+#include "table/foreign/mapping.h"
 #include "table/parquet/format.h"
 
 struct check {
@@ -192,7 +193,7 @@ static bool lacks_inner_id(const struct parquet_node *node)
     return node->kind == PARQUET_MAP && node->children[0].children[0].field_id < 0;
 }
 
-/* DuckDB reads NULL for a list's element whose name the name mapping lacks (column_ids.c). */
+/* DuckDB reads NULL for a list's element whose name the name mapping lacks (mapping.c). */
 static bool has_mapped_element(const struct parquet_node *list)
 {
     struct str group = list->is_repeated ? list->name : list->children[0].name;

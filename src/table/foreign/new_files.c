@@ -6,6 +6,7 @@
  * to a prefix, so an upper bound may lie below a value. A vector becomes a vector in format
  * version 3, and a file of position deletes in version 2.
  */
+#include "table/foreign/partition_bounds.h"
 #include "table/foreign/snapshot.h"
 #include "table/iceberg/moved_deletes.h"
 #include "table/parquet/position_file.h"
@@ -24,7 +25,22 @@ static status read_one(void *context, size_t index, struct diag *diag)
     if (one->is_known)
         return OK;
     TRY(foreign_footer_read(draft->store, &draft->columns, &footer, &one->arena, diag));
+    buf_init(&one->extra_names, &one->arena, SIZE_MAX);
+    foreign_write_extra_names(&draft->columns.root, &footer.root, &one->extra_names);
+    TRY(foreign_partition_derive(&draft->table, &footer.file, &one->arena, diag, &one->file));
     return parquet_metrics(&one->arena, &footer.file, &draft->plan, diag, &one->file);
+}
+
+static status learn_names(struct foreign_snapshot *snapshot, struct new_file *one)
+{
+    struct str text = buf_view(&one->extra_names);
+    const struct json *names;
+    TRY(buf_finish(&one->extra_names, "the names of a file's columns", snapshot->draft->diag));
+    if (str_is(text, "[]") || hash128(text, 0).low == snapshot->learned)
+        return OK;
+    snapshot->learned = hash128(text, 0).low;
+    TRY(json_parse_buf(&one->extra_names, snapshot->draft->diag, &names));
+    return foreign_draft_learn(snapshot->draft, names, &one->arena);
 }
 
 static status put_added(struct foreign_snapshot *snapshot, const struct data_file *file)
@@ -103,8 +119,10 @@ status foreign__flush_here(struct foreign_snapshot *snapshot)
             return FAIL(draft->diag, ILLEGAL_ARGUMENT,
                         "a deletion vector names a row that %.*s does not have",
                         STR_ARG(str_cut(one->file.path, 300)));
-        if (!one->is_known)
+        if (!one->is_known) {
+            TRY(learn_names(snapshot, one));
             TRY(put_added(snapshot, &one->file));
+        }
         if (positions_count(&one->deleted) == 0)
             continue;
         if (snapshot->writer.format_version >= 3)
@@ -150,7 +168,9 @@ static bool is_in_partition(const struct data_file *file, const struct data_file
     for (size_t i = 0; i < file->partition_count; i++) {
         for (size_t k = 0; k < wanted->partition_count; k++) {
             const struct avro_datum *a = &file->partition[i], *b = &wanted->partition[k];
-            if (a->id != b->id)
+            /* Release 0.4 has stored NULL for an empty text. */
+            if (a->id != b->id ||
+                (a->kind == AVRO_DATUM_NULL && b->kind == AVRO_DATUM_BYTES && b->bytes.size == 0))
                 continue;
             if ((a->kind == AVRO_DATUM_NULL) != (b->kind == AVRO_DATUM_NULL) ||
                 (a->kind == AVRO_DATUM_I64 && a->i64 != b->i64) ||

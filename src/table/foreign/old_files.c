@@ -205,7 +205,8 @@ out:
 static bool is_small(const struct carry *carry, const struct manifest_file *line)
 {
     return is_live(line, MANIFEST_DATA) && line->length_bytes < SMALL_BYTES &&
-           line->spec_id == carry->snapshot->draft->spec->id;
+           (line->spec_id == carry->snapshot->draft->spec->id ||
+            line->spec_id == carry->snapshot->draft->table.spec->id);
 }
 
 static status carry_all(struct carry *carry)

@@ -97,7 +97,11 @@ status foreign_partition_read(const struct foreign_columns *columns, const struc
         struct lake_value checked;
         struct str text = STR("");
         out[i] = (struct avro_datum){.kind = AVRO_DATUM_NULL};
-        if (json_is_null(value) || (json_as_str(value, &text) && text.size == 0))
+        bool is_empty = json_as_str(value, &text) && text.size == 0;
+        /* Delta's protocol says NULL, but Spark and deltalake both read an empty text. */
+        if (is_empty && column->type.kind == SCHEMA_STRING && !columns->is_hive_style)
+            out[i] = (struct avro_datum){AVRO_DATUM_BYTES, .bytes = STR("")};
+        if (json_is_null(value) || is_empty)
             continue;
         unsigned char *bytes = arena_alloc(arena, 16);
         text = arena_copy(arena, text);

@@ -38,8 +38,10 @@ static void code_file(struct codec *codec, struct foreign_file *file)
     CODEC_NUMBER(codec, file->has_old_times);
 }
 
-static void code_result(struct codec *codec, struct snapshot_writer *writer)
+static void code_result(struct codec *codec, struct snapshot_writer *writer,
+                        const struct json **mapping)
 {
+    codec_json(codec, mapping);
     CODEC_NUMBER(codec, writer->base.snapshot_id);
     codec_numbers(codec, &writer->added, sizeof(writer->added));
     codec_ids(codec, &writer->partitions);
@@ -121,13 +123,15 @@ static status take_result(struct foreign_snapshot *snapshot, struct codec *codec
 {
     struct foreign_draft *draft = snapshot->draft;
     struct snapshot_writer *all = &snapshot->writer, part = {.arena = NULL};
-    code_result(codec, &part);
+    const struct json *mapping = NULL;
+    code_result(codec, &part, &mapping);
     TRY(codec_finish(codec, draft->diag));
     if (part.base.snapshot_id != all->base.snapshot_id ||
         (uint64_t)part.added.data_files != draft->store->helpers->part_files)
         return FAIL(draft->diag, CORRUPT, "the result of a part does not belong to this import");
     for (size_t i = 0; i < BUF_COUNT(part.made, struct manifest_file); i++)
         TRY(foreign__list_manifest(snapshot, BUF_ITEMS(part.made, struct manifest_file)[i]));
+    TRY(foreign_draft_learn(draft, mapping, codec->arena));
     i64_count(&all->added.data_files, part.added.data_files);
     i64_count(&all->added.position_files, part.added.position_files);
     i64_count(&all->added.vectors, part.added.vectors);
@@ -215,7 +219,7 @@ status foreign_part_run(struct foreign_store *store, struct str bytes,
     TRY_OUT(result, add_files_here(&snapshot, part.files));
     TRY_OUT(result, foreign__flush_here(&snapshot));
     TRY_OUT(result, foreign__close_manifests(&snapshot));
-    code_result(&made, &snapshot.writer);
+    code_result(&made, &snapshot.writer, &draft.mapping);
     result = codec_finish(&made, diag);
 out:
     foreign_snapshot_deinit(&snapshot);

@@ -104,8 +104,11 @@ status foreign_snapshot_put(struct foreign_snapshot *snapshot, const struct data
     const struct data_file *file = &entry->file;
     enum manifest_content content =
         file->content == MANIFEST_FILE_DATA ? MANIFEST_DATA : MANIFEST_DELETES;
-    struct open_manifest *open =
-        &snapshot->open[((uint32_t)file->spec_id * 2 + content) % FOREIGN_OPEN_MANIFESTS];
+    /* New files may alternate between the first two specs. */
+    size_t slot = file->spec_id == snapshot->draft->spec->id         ? 0
+                  : file->spec_id == snapshot->draft->table.spec->id ? 1
+                                                                     : 2;
+    struct open_manifest *open = &snapshot->open[slot * 2 + content];
     if (open->writer != NULL && (open->spec_id != file->spec_id ||
                                  manifest_writer_size(open->writer) >= MANIFEST_TARGET_BYTES))
         TRY(close_manifest(snapshot, open));

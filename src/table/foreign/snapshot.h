@@ -8,7 +8,7 @@
 #include "table/foreign/footers.h"
 #include "table/iceberg/positions.h"
 
-enum { FOREIGN_OPEN_MANIFESTS = 4 };
+enum { FOREIGN_OPEN_MANIFESTS = 6 };
 
 /* Reads the rows that the descriptor of a deletion vector names. */
 typedef status foreign_read_vector(struct foreign_store *store, const struct json *vector,
@@ -33,8 +33,10 @@ struct foreign_snapshot {
         bool has_old_times;
         const struct json *vector;
         struct positions deleted;
+        struct buf extra_names; /* see foreign_write_extra_names */
     } *files;
     size_t file_count;
+    uint64_t learned; /* the hash of the extra names that the mapping has got last */
     foreign_read_vector *read_vector; /* A format with deletion vectors sets it. */
     /* For parts.c. */
     uint64_t files_added;

@@ -15,6 +15,7 @@
 #include "table/delta/paths.h"
 #include "table/delta/properties.h"
 #include "table/delta/settings.h"
+#include "table/foreign/mapping.h"
 #include "worker/compact/compact_internal.h"
 
 struct tracking {
