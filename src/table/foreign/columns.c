@@ -25,7 +25,9 @@ static const struct {
              {"string", "string", SCHEMA_STRING},
              {"binary", "binary", SCHEMA_BINARY},
              {"variant", "variant", SCHEMA_VARIANT},
-             {"void", "unknown", SCHEMA_UNKNOWN}};
+
+             /* Iceberg's type "unknown" needs format version 3, and DuckDB cannot open it. */
+             {"void", "int", SCHEMA_INT}};
 
 void foreign_write_iceberg_type(struct lake_type type, struct buf *out)
 {
@@ -76,8 +78,7 @@ static status parse_leaf(struct parser *parser, struct str text, struct foreign_
         if (!str_is(text, types[i].spark))
             continue;
         column->type.kind = types[i].kind;
-        parser->columns->has_variant |=
-            types[i].kind == SCHEMA_VARIANT || types[i].kind == SCHEMA_UNKNOWN;
+        parser->columns->has_variant |= types[i].kind == SCHEMA_VARIANT;
         return OK;
     }
     if (parse_decimal(text, &column->type))

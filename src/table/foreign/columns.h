@@ -34,7 +34,7 @@ struct foreign_columns {
     bool is_mapped, is_mapped_by_id;
     bool allows_missing_ids;
     bool is_hive_style; /* of a Hudi or Hive table, whose files may have names in lower case */
-    bool has_variant;   /* or another type that needs format version 3 */
+    bool has_variant;   /* It needs format version 3. */
     const struct foreign_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;
     struct str schema; /* These two are what was parsed. */

@@ -65,7 +65,6 @@ struct api_call {
     struct catalog_screen screen;
     struct call_staged staged;
     struct str new_location; /* of the table that a Delta client creates */
-    int32_t new_format_version;
     bool lacks_file; /* a registration whose file was not read, since the request was refused */
     struct diag diag;
     status result;

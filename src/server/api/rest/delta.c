@@ -86,7 +86,6 @@ static status translate(struct work *work)
     struct catalog_delta_job job = {.work = &call->delta,
                                     .step = work->step,
                                     .store = store,
-                                    .new_format_version = call->new_format_version,
                                     .scratch = &work->arena,
                                     .arena = call->exchange->arena,
                                     .diag = &work->diag,

@@ -162,8 +162,8 @@ static status remember_staging(struct unity_call *self)
     return stagings_add(call->api->stagings, &staged, &call->diag);
 }
 
-/* It asks for few features, since each one shuts out some client. Without the suggestions Spark
- * turns on row tracking, which stops deltalake's writes, and vectors, which stop PyIceberg's. */
+/* It asks for few features, since each one shuts out some client. Without the suggestion Spark
+ * turns on row tracking, which stops deltalake's writes. */
 status unity__staging(struct api_call *call)
 {
     struct unity_call *self = unity_of(call);
@@ -186,9 +186,7 @@ status unity__staging(struct api_call *call)
     jw_put_str(w, DELTA_TABLE_ID, call->delta.uuid);
     jw_put_str(w, "delta.enableInCommitTimestamps", STR("true"));
     jw_end(w);
-    jw_put_raw(
-        w, "suggested-properties",
-        STR("{\"delta.enableRowTracking\":\"false\",\"delta.enableDeletionVectors\":\"false\"}"));
+    jw_put_raw(w, "suggested-properties", STR("{\"delta.enableRowTracking\":\"false\"}"));
     jw_end(w);
     return unity__answer(self);
 }

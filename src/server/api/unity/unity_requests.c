@@ -9,6 +9,7 @@
 #include "server/api/forward.h"
 #include "server/api/unity/unity_call.h"
 #include "table/delta/settings.h"
+#include "table/delta/to_iceberg/draft.h"
 
 #define ONE_COLUMN                                                                                 \
     "{\"type\":\"struct\",\"schema-id\":0,"                                                        \
@@ -99,11 +100,9 @@ status unity__parse_create(struct unity_call *self)
                       &call->delta.uuid));
     call->delta.has_commit = true;
     call->delta.commit = (struct delta_staged){0, STR("")};
-    call->new_format_version =
-        property_flag(properties, "delta.enableDeletionVectors", false) ? 3 : 2;
     (void)unity__begin(self);
     catalog_delta_begin_creation(&self->text, call->delta.uuid, call->new_location,
-                                 call->new_format_version);
+                                 DELTA_FORMAT_VERSION);
     buf_str(&self->text,
             STR(",{\"action\":\"add-schema\",\"schema\":" ONE_COLUMN "},"
                 "{\"action\":\"set-current-schema\",\"schema-id\":-1},"

@@ -50,7 +50,6 @@ struct catalog_delta_job {
     const struct catalog_delta *work;
     struct catalog_delta_step *step;
     struct foreign_store *store; /* of the step's table */
-    int32_t new_format_version;  /* of a table that a Delta client creates */
     struct arena *scratch;
     struct arena *arena; /* of the request; for the results */
     struct diag *diag;

@@ -96,7 +96,7 @@ static status read_first_commit(const struct catalog_delta_job *job)
                        &has_more));
     if (has_more)
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "the log has later versions: import the table");
-    TRY(delta_draft_create(&draft, job->work->uuid, job->new_format_version));
+    TRY(delta_draft_create(&draft, job->work->uuid));
     TRY(delta_draft_commit(&draft, &segment, file));
     foreign_update_property(DELTA_ENABLED, STR("true"), &draft.base.own_updates);
     foreign_update_property(DELTA_WRITERS, STR("catalog"), &draft.base.own_updates);

@@ -37,10 +37,10 @@ status delta_draft_open(struct delta_draft *draft, const struct table *table,
     return delta__define(draft, state, &is_new);
 }
 
-status delta_draft_create(struct delta_draft *draft, struct str uuid, int32_t format_version)
+status delta_draft_create(struct delta_draft *draft, struct str uuid)
 {
     draft->state = (struct delta_state){.version = -1};
-    return foreign_draft_create(&draft->base, uuid, format_version);
+    return foreign_draft_create(&draft->base, uuid, DELTA_FORMAT_VERSION);
 }
 
 status delta_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft *draft)

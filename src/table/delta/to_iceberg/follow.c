@@ -274,14 +274,13 @@ static status find_first_whole(struct delta_draft *draft, const struct delta_lis
 }
 
 static status take_history(struct delta_draft *draft, const struct delta_listing *listing,
-                           int32_t format_version, int64_t first, int64_t now_ms,
-                           int64_t *out_failed)
+                           int64_t first, int64_t now_ms, int64_t *out_failed)
 {
     ASSERT(first >= 0 && first <= listing->newest);
     *out_failed = first;
     /* Each version gets a later time than the one before, and none a time in the future. */
     draft->base.store->now_ms = now_ms - (listing->newest - first);
-    TRY(delta_draft_create(draft, draft->base.table.uuid, format_version));
+    TRY(delta_draft_create(draft, draft->base.table.uuid));
     TRY(rebuild_at(draft, listing, first));
     while (draft->state.version < listing->newest) {
         const struct delta_draft before = *draft;
@@ -338,9 +337,8 @@ static status import(struct foreign_store *store, const void *entry, struct aren
     TRY(delta_protocol_check(newest.protocol, false, diag));
     TRY(check_writers(&newest, draft.base.table.uuid, diag));
     TRY(find_first_whole(&draft, &listing, &first));
-    int32_t format_version = (delta_features_of(newest.protocol) & DELTA_HAS(VECTORS)) != 0 ? 3 : 2;
     for (;;) {
-        status taken = take_history(&draft, &listing, format_version, first, now_ms, &failed);
+        status taken = take_history(&draft, &listing, first, now_ms, &failed);
         if (is_ok(taken))
             break;
         if (first == listing.newest || !is_of_log(taken))
