@@ -106,3 +106,14 @@ def test_the_late_copy_of_a_paused_leader_is_reported_and_deleted():
             finally:
                 leader.resume()
         until(lambda: leader.events("hive.copies.late"), "the old leader warns")
+
+
+def test_an_overwrite_of_the_same_size_and_second_stops_the_rename():
+    with watched() as lake:
+        write_hive(lake, "a", 20)
+        files.write(f"{lake.root}/ns/a/0", "1,old")
+        lake.store.has_stopped_clock = True
+        with lake.store.holding("GET .*/a/part-019",
+                                lambda: rename(lake.hive_port, "a", "b")) as running:
+            files.write(f"{lake.root}/ns/a/0", "1,new")
+        assert "changed while they were copied" in running.exception().message

@@ -27,14 +27,18 @@ class Store(proxy.Proxy):
     def __init__(self):
         super().__init__(minio.server().uri)
         self.pattern, self.held, self.opened = "^$", [], threading.Event()
-        self.holds_nodes = False
+        self.holds_nodes = self.has_stopped_clock = False
 
     def between(self, asked, ask):
         if ((self.holds_nodes or is_vended(asked))
                 and re.search(self.pattern, f"{asked.method} {asked.path}")):
             self.held.append(asked)
             self.opened.wait(120)
-        return super().between(asked, ask)
+        answered = super().between(asked, ask)
+        if self.has_stopped_clock:
+            answered.body = re.sub(rb"(?<=<LastModified>).{19}", b"2020-01-01T00:00:00",
+                                   answered.body)
+        return answered
 
     def of_nodes(self, pattern):
         return [each.path for each in self.exchanges

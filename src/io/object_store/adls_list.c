@@ -49,12 +49,15 @@ static status read_blob(const struct adls_store *store, struct xml *xml, struct 
         bool is_type = str_is(xml->name, "ResourceType");
         bool is_time = str_is(xml->name, "Last-Modified");
         bool is_tier = str_is(xml->name, "AccessTier");
-        if (event != XML_OPEN || !(is_name || is_size || is_type || is_time || is_tier))
+        bool is_tag = str_is(xml->name, "Etag");
+        if (event != XML_OPEN || !(is_tag || is_name || is_size || is_type || is_time || is_tier))
             continue;
         TRY(xml_text_of(xml, arena, diag, &text));
         depth--;
         if (is_tier)
             entry.tier = object_tier_named(text);
+        if (is_tag)
+            entry.stamp = str_hash(text);
         if (is_type)
             *out_is_folder = str_is(text, "directory");
         if ((is_size && !str_to_u64(text, &entry.bytes)) ||

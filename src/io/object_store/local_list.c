@@ -106,6 +106,7 @@ static bool look(int folder, const char *name, struct object_entry *out)
     if (fstatat(folder, name, &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(info.st_mode))
         return false;
     out->bytes = (uint64_t)info.st_size;
+    out->stamp = (uint64_t)info.st_ctim.tv_nsec;
     out->modified_ms =
         (uint64_t)info.st_mtim.tv_sec * 1000 + (uint64_t)info.st_mtim.tv_nsec / 1000000;
     return true;

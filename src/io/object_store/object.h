@@ -36,6 +36,7 @@ struct object_entry {
     uint64_t bytes;
     uint64_t modified_ms; /* unix time */
     enum object_tier tier;
+    uint64_t stamp; /* changes with the bytes, also within one tick of `modified_ms` */
 };
 struct object_page {
     struct object_entry *entries; /* in the arena, ordered by the bytes of their locations */

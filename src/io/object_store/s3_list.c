@@ -68,13 +68,16 @@ static status read_entry(const struct s3_store *store, struct xml *xml, bool is_
         bool is_key = str_is(xml->name, "Key");
         bool is_time = str_is(xml->name, "LastModified");
         bool is_class = str_is(xml->name, "StorageClass");
+        bool is_tag = str_is(xml->name, "ETag");
         if (event != XML_OPEN || depth != 2 ||
-            !(is_key || is_time || is_class || str_is(xml->name, "Size")))
+            !(is_tag || is_key || is_time || is_class || str_is(xml->name, "Size")))
             continue;
         TRY(xml_text_of(xml, arena, diag, &text));
         depth--;
         if (is_class)
             entry.tier = object_tier_named(text);
+        else if (is_tag)
+            entry.stamp = str_hash(text);
         else if (is_key)
             entry.location =
                 location_of(store, is_encoded ? percent_decode_form(arena, text) : text, arena);

@@ -31,7 +31,8 @@ static void sum_up(struct folder_summary *summary, struct object_page *page)
         if (is_marker(&file))
             continue;
         summary->oldest_ms = u64_min(summary->oldest_ms, file.modified_ms);
-        summary->fingerprint += hash128(file.location, file.bytes * 31 + file.modified_ms).low;
+        summary->fingerprint +=
+            hash128(file.location, file.bytes * 31 + file.modified_ms + file.stamp).low;
         page->entries[count++] = file;
     }
     page->count = count;

@@ -145,7 +145,8 @@ static status copy_and_submit(struct hive_call *self, const struct catalog_reque
     TRY(look_at_source(self, old, &seen));
     if (seen.fingerprint != copied.found.fingerprint || seen.file_count != copied.found.copies)
         return THROW(self, 'O',
-                     "The files in %.*s have changed while they were copied, so nothing was "
+                     "The files in %.*s or in the new folder have changed while they were copied, "
+                     "so nothing was "
                      "renamed. Stop the table's writers, delete any copies that stay in the new "
                      "folder, and try again",
                      STR_ARG(str_cut(old->folder, 200)));

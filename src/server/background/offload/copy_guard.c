@@ -65,8 +65,8 @@ static status refuse(const struct guarding *self, int32_t code, struct jobs_cont
     return diag_fail(jobs->diag, code, __FILE__, __LINE__,
                      "The worker %.*s has not finished a rename, and may still copy files into "
                      "%.*s. Nothing was changed. Try again in %" PRIu64
-                     " minutes. If that worker's process has ended, `tarn job cancel %" PRIu64
-                     "` frees the folder at once",
+                     " minutes. If that worker's process has ended, an administrator can run `tarn "
+                     "job cancel %" PRIu64 "`",
                      STR_ARG(self->worker), STR_ARG(str_cut(self->folder, 200)),
                      (until_ms - u64_min(until_ms, hlc_ms(jobs->stamp))) / MINUTE_MS + 1,
                      self->guard.id);
