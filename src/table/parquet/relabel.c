@@ -156,3 +156,30 @@ status relabel_footer(struct arena *arena, const struct parquet_file *file,
     *out = buf_view(&tail);
     return buf_finish(&tail, "a Parquet footer", diag);
 }
+
+status relabel_plain_integers(struct arena *arena, const struct parquet_file *file,
+                              struct diag *diag, struct str *out)
+{
+    enum { CONVERTED_INT_32 = 17 };
+    struct thrift_value footer = file->footer;
+    struct mover mover = {.arena = arena};
+    struct thrift_value *fields = keep_fields(&mover, &footer, UINT32_MAX);
+    struct thrift_value *schema = own_field(&footer, fields, FILE_SCHEMA, THRIFT_LIST);
+    struct thrift_value *elements = schema == NULL ? NULL : move_copy(&mover, schema);
+    struct buf tail;
+    *out = STR("");
+    for (uint32_t i = 0; elements != NULL && i < schema->count; i++) {
+        if (thrift_int(&elements[i], SCHEMA_CONVERTED, -1) != CONVERTED_INT_32)
+            continue;
+        (void)keep_fields(&mover, &elements[i], ~(1U << SCHEMA_CONVERTED | 1U << SCHEMA_LOGICAL));
+        schema->parts = elements;
+    }
+    if (mover.no_memory)
+        return NO_MEMORY(diag);
+    if (elements == NULL || schema->parts != elements)
+        return OK;
+    buf_init(&tail, arena, PARQUET_FOOTER_BYTES_MAX);
+    move_finish(&tail, &footer);
+    *out = buf_view(&tail);
+    return buf_finish(&tail, "a Parquet footer", diag);
+}

@@ -18,3 +18,8 @@ bool relabel_keeps_statistics(const struct parquet_column *column);
  */
 status relabel_footer(struct arena *arena, const struct parquet_file *file,
                       const struct parquet_file *model, struct diag *diag, struct str *out);
+/* The same bytes for the file's own footer, without the mark INT(32) on its integers. The mark says
+ * nothing, but Spark fails on it once the column is a long (apache/iceberg#16341). *out is empty if
+ * no column has it. NOMEM. */
+status relabel_plain_integers(struct arena *arena, const struct parquet_file *file,
+                              struct diag *diag, struct str *out);

@@ -4,6 +4,7 @@
  */
 #include "table/parquet/metrics.h"
 #include "table/parquet/offset_index.h"
+#include "table/parquet/relabel.h"
 #include "table/parquet/splice.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/run/worker_internal.h"
@@ -105,22 +106,33 @@ static status read_local(void *context, int64_t offset, char *out, size_t size, 
     return got == size ? OK : FAIL(diag, IO, "a file that was just written has become shorter");
 }
 
-status compact_index_pages(const struct compact_job *job, const char *path, struct arena *arena,
-                           struct diag *diag, struct parquet_file *file)
+/* An empty tail leaves the file as it is. */
+static status replace_footer(const struct local_file *local, struct str tail, struct arena *arena,
+                             struct diag *diag, struct parquet_file *file)
+{
+    uint64_t offset = (uint64_t)file->footer_offset;
+    if (tail.size == 0)
+        return OK;
+    TRY(local->env->ops->file_write(local->env, local->file, offset, tail.data, tail.size, diag));
+    TRY(local->env->ops->file_truncate(local->env, local->file, offset + tail.size, diag));
+    return parquet_open(arena, tail, (int64_t)(offset + tail.size), diag, file);
+}
+
+status compact_finish_footer(const struct compact_job *job, const char *path, struct arena *arena,
+                             struct diag *diag, struct parquet_file *file)
 {
     struct local_file local = {.env = job->task->env};
     struct str tail = STR("");
+    status result = OK;
     TRY(local.env->ops->file_open(local.env, path, ENV_OPEN_WRITE, diag, &local.file));
-    status result = offset_index_add(arena, file, read_local, &local, diag, &tail);
-    if (is_ok(result) && tail.size > 0)
-        result = local.env->ops->file_write(local.env, local.file, (uint64_t)file->footer_offset,
-                                            tail.data, tail.size, diag);
+    TRY_OUT(result, relabel_plain_integers(arena, file, diag, &tail));
+    TRY_OUT(result, replace_footer(&local, tail, arena, diag, file));
+    tail = STR("");
+    TRY_OUT(result, offset_index_add(arena, file, read_local, &local, diag, &tail));
+    result = replace_footer(&local, tail, arena, diag, file);
+out:
     local.env->ops->file_close(local.env, local.file);
-    if (!is_ok(result) || tail.size == 0)
-        return result;
-    int64_t size_bytes = file->footer_offset + (int64_t)tail.size;
-    ASSERT(size_bytes > file->size_bytes);
-    return parquet_open(arena, tail, size_bytes, diag, file);
+    return result;
 }
 
 status compact_describe(const struct compact_job *job, const struct parquet_file *file,

@@ -248,9 +248,10 @@ status compact_read_footer(const struct compact_job *job, struct str path, const
  * thread. */
 status compact_read_page_index(const struct compact_job *job, struct str path, struct arena *arena,
                                struct diag *diag, struct parquet_file *file);
-/* Gives a local file of the engine's an offset index. `file` is its footer, before and after. */
-status compact_index_pages(const struct compact_job *job, const char *path, struct arena *arena,
-                           struct diag *diag, struct parquet_file *file);
+/* Gives a local file from the engine an offset index and plain integers. `file` is its footer,
+ * before and after. */
+status compact_finish_footer(const struct compact_job *job, const char *path, struct arena *arena,
+                             struct diag *diag, struct parquet_file *file);
 /* Makes the manifest entry of a new file. */
 status compact_describe(const struct compact_job *job, const struct parquet_file *file,
                         struct str path, const struct scan_partition *partition,

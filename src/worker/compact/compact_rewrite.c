@@ -215,7 +215,7 @@ static status keep_outputs(struct rewrite *rewrite)
                                : made->inputs[0]->partition;
         struct parquet_file file;
         TRY(read_output(rewrite, i, &file));
-        TRY(compact_index_pages(job, output->path.data, rewrite->arena, rewrite->diag, &file));
+        TRY(compact_finish_footer(job, output->path.data, rewrite->arena, rewrite->diag, &file));
         TRY(compact_describe(job, &file, rewrite->paths[i], partition, rewrite->arena,
                              rewrite->diag, &made->outputs[i]));
         made->outputs[i].has_sort_order = rewrite->work.order == ENGINE_ORDER_SORT;

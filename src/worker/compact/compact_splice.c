@@ -4,6 +4,7 @@
  * and with an object store almost no data passes through this machine.
  */
 #include "io/net/parallel.h"
+#include "table/delta/properties.h"
 #include "table/parquet/splice.h"
 #include "worker/compact/compact_internal.h"
 
@@ -86,6 +87,9 @@ status compact_splice(struct compact_job *job, const struct compact_group *group
     struct splice splice = {.job = job, .group = group};
     if (job->snapshot.tracked != NULL)
         return FAIL(diag, UNSUPPORTED, "copied row groups would lose Delta's row ids");
+    if (job->rules.rewrite_all && delta_mode_of(job->table.metadata->properties) != DELTA_OFF)
+        return FAIL(diag, UNSUPPORTED,
+                    "copied row groups would keep their column names and field ids");
     TRY(compact_made_init(job, group, arena, diag, out));
     splice.arenas = ARENA_ARRAY(arena, struct arena, count);
     splice.files = ARENA_ARRAY(arena, struct parquet_file, count);
