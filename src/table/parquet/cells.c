@@ -90,8 +90,8 @@ static status read_dictionary(struct parquet_cells *cells, const struct thrift_v
     dictionary->items = arena_alloc(cells->arena, (dictionary->count + 1) * sizeof(cells->value));
     if (dictionary->items == NULL)
         return NO_MEMORY(diag);
-    return decode_values(plain, ENCODING_PLAIN, cells->physical, dictionary, cells->arena, diag,
-                         dictionary);
+    return decode_values(plain, ENCODING_PLAIN, cells->physical, cells->width, dictionary,
+                         cells->arena, diag, dictionary);
 }
 
 /* The parts of a data page, of either version. */
@@ -161,8 +161,8 @@ static status decode_page(struct parquet_cells *cells, const struct page *page, 
         arena_alloc(&cells->page, (present + 1) * sizeof(cells->value)), present};
     if (cells->values.items == NULL)
         return NO_MEMORY(diag);
-    TRY(decode_values(page->values, page->encoding, cells->physical, &cells->dictionary,
-                      &cells->page, diag, &cells->values));
+    TRY(decode_values(page->values, page->encoding, cells->physical, cells->width,
+                      &cells->dictionary, &cells->page, diag, &cells->values));
     cells->left -= (int64_t)page->count;
     cells->count = page->count;
     return OK;
@@ -217,6 +217,7 @@ status parquet_cells_open(const struct parquet_file *file, size_t row_group,
     struct parquet_chunk chunk = parquet_chunk(file, row_group, leaf->first_column);
     *out = (struct parquet_cells){.leaf = leaf,
                                   .physical = file->columns[leaf->first_column].physical,
+                                  .width = (size_t)file->columns[leaf->first_column].size_bytes,
                                   .codec = chunk.codec,
                                   .left = chunk.values,
                                   .arena = arena};

@@ -4,7 +4,7 @@
  * cells.h - reads the cells of one column chunk, a page at a time. It serves the Parquet files that
  * are a table's metadata: Delta's checkpoints, and position deletes. Data files are DuckDB's work.
  *
- * Columns of booleans, integers and texts are read. Memory: the chunk as stored, and one page.
+ * Memory: the chunk as stored, and one page.
  */
 #include "table/parquet/decode.h"
 #include "table/parquet/tree.h"
@@ -34,6 +34,7 @@ struct parquet_cells {
 
     const struct parquet_node *leaf;
     enum parquet_physical physical;
+    size_t width;
     int64_t codec;
     int64_t left; /* cells in pages that were not read yet */
     struct str chunk;

@@ -96,7 +96,7 @@ static bool read_indexes(struct cursor *cursor, const struct parquet_values *dic
 
 /* --- plain --- */
 
-static bool read_plain(struct cursor *cursor, enum parquet_physical physical,
+static bool read_plain(struct cursor *cursor, enum parquet_physical physical, size_t width,
                        struct parquet_values *out)
 {
     if (physical == PARQUET_BOOLEAN) {
@@ -110,8 +110,10 @@ static bool read_plain(struct cursor *cursor, enum parquet_physical physical,
             out->items[i].text = cursor_bytes(cursor, cursor_u32le(cursor));
         else if (physical == PARQUET_INT32)
             out->items[i].number = (int32_t)cursor_u32le(cursor);
-        else
+        else if (physical == PARQUET_INT64)
             out->items[i].number = (int64_t)cursor_u64le(cursor);
+        else
+            out->items[i].text = cursor_bytes(cursor, width);
     }
     return !cursor->failed;
 }
@@ -197,18 +199,18 @@ static status read_shared_beginnings(struct cursor *cursor, struct arena *arena,
 }
 
 status decode_values(struct str bytes, int64_t encoding, enum parquet_physical physical,
-                     const struct parquet_values *dictionary, struct arena *arena,
+                     size_t width, const struct parquet_values *dictionary, struct arena *arena,
                      struct diag *diag, struct parquet_values *out)
 {
     struct cursor cursor = cursor_of(bytes);
     bool is_text = physical == PARQUET_BYTE_ARRAY, is_whole;
     bool is_integer = physical == PARQUET_INT32 || physical == PARQUET_INT64;
-    if (!is_text && !is_integer && physical != PARQUET_BOOLEAN)
-        return FAIL(diag, UNSUPPORTED, "cannot decode Parquet's type %d", (int)physical);
+    if (physical != PARQUET_FIXED)
+        width = physical == PARQUET_FLOAT ? 4 : physical == PARQUET_DOUBLE ? 8 : 12;
     if (out->count == 0)
         return OK;
     if (encoding == ENCODING_PLAIN)
-        is_whole = read_plain(&cursor, physical, out);
+        is_whole = read_plain(&cursor, physical, width, out);
     else if (encoding == ENCODING_DICTIONARY || encoding == ENCODING_INDEXES)
         is_whole = read_indexes(&cursor, dictionary, out);
     else if (encoding == ENCODING_RLE && physical == PARQUET_BOOLEAN)
@@ -217,7 +219,7 @@ status decode_values(struct str bytes, int64_t encoding, enum parquet_physical p
         is_whole = read_differences(&cursor, physical == PARQUET_INT32, out);
     else if (encoding == ENCODING_LENGTHS && is_text)
         is_whole = read_lengths_first(&cursor, out);
-    else if (encoding == ENCODING_BEGINNINGS && is_text)
+    else if (encoding == ENCODING_BEGINNINGS && (is_text || physical == PARQUET_FIXED))
         return read_shared_beginnings(&cursor, arena, diag, out);
     else
         return FAIL(diag, UNSUPPORTED, "cannot decode Parquet's encoding %lld",

@@ -9,6 +9,9 @@
 #include "table/parquet/records.h"
 
 #include "base/json.h"
+#include "table/iceberg/value.h"
+
+#include <math.h>
 
 enum { FIELDS_MAX = 32 };
 static const size_t GROUP_BYTES_MAX = (size_t)4 << 30;
@@ -19,7 +22,7 @@ struct assembly {
     const struct parquet_node *fields[FIELDS_MAX];
     size_t field_count;
     struct parquet_cells *cells; /* by column; `leaf` is NULL in those that are not read */
-    struct buf text;
+    struct buf text, typed;
 };
 
 static struct parquet_cells *first_of(const struct assembly *assembly,
@@ -44,6 +47,117 @@ static status pass_over(struct assembly *assembly, const struct parquet_node *no
     }
     return OK;
 }
+
+/* --- the typed struct --- */
+
+static bool write_time(const struct parquet_column *column, union parquet_value value,
+                       struct buf *out)
+{
+    enum {
+        JULIAN_1970 = 2440588,
+        FIRST_DAY = -719162,
+        LAST_DAY = 2932896,
+        DAY_S = 86400,
+        MICROS = 1000000
+    };
+    bool is_int96 = column->physical == PARQUET_INT96, is_date = column->logical == PARQUET_DATE;
+    int64_t per_second = is_int96 ? 1000 * MICROS : i64_max(column->units_per_second, 1), day, rest;
+    if (is_int96) {
+        struct cursor cursor = cursor_of(value.text);
+        rest = (int64_t)cursor_u64le(&cursor);
+        day = (int64_t)cursor_u32le(&cursor) - JULIAN_1970;
+    } else {
+        int64_t per_day = is_date ? 1 : DAY_S * per_second;
+        day = i64_floor_div(value.number, per_day);
+        rest = (value.number % per_day + per_day) % per_day;
+    }
+    if (day < FIRST_DAY || day > LAST_DAY || rest < 0 || rest >= DAY_S * per_second)
+        return false;
+    buf_byte(out, '"');
+    if (is_date)
+        lake_date_write(day, out);
+    else
+        lake_timestamp_write(day * DAY_S * MICROS +
+                                 (int64_t)((lake_i128)rest * MICROS / per_second),
+                             MICROS, false, out);
+    buf_str(out, is_int96 || (column->is_utc && !is_date) ? STR("Z\"") : STR("\""));
+    return true;
+}
+
+static bool write_decimal(const struct parquet_column *column, union parquet_value value,
+                          struct buf *out)
+{
+    const struct lake_type type = {SCHEMA_DECIMAL, (uint32_t)column->scale, 38};
+    struct lake_value number = {.decimal = value.number};
+    size_t from = out->size;
+    if (type.scale > type.precision ||
+        (column->physical > PARQUET_INT64 && !lake_value_from_bound(type, value.text, &number)))
+        return false;
+    lake_value_write(type, &number, out);
+    if (out->failed == STATUS_OK) /* The quotes become blanks. */
+        out->data[from] = out->data[out->size - 1] = ' ';
+    return true;
+}
+
+static bool write_typed_leaf(const struct parquet_column *column, union parquet_value value,
+                             struct buf *out)
+{
+    bool is_integer = column->physical == PARQUET_INT32 || column->physical == PARQUET_INT64;
+    struct lake_value real;
+    if (column->physical == PARQUET_BOOLEAN) {
+        buf_str(out, value.number != 0 ? STR("true") : STR("false"));
+        return true;
+    }
+    if (column->physical == PARQUET_FLOAT || column->physical == PARQUET_DOUBLE) {
+        if (!lake_value_from_bound(
+                lake_type_simple(value.text.size == 4 ? SCHEMA_FLOAT : SCHEMA_DOUBLE), value.text,
+                &real))
+            return false;
+        buf_printf(out, "%.17g", real.f64);
+        return isfinite(real.f64);
+    }
+    if (column->physical == PARQUET_INT96 ||
+        (is_integer && (column->logical == PARQUET_DATE || column->logical == PARQUET_TIMESTAMP)))
+        return write_time(column, value, out);
+    if (column->logical == PARQUET_DECIMAL)
+        return write_decimal(column, value, out);
+    if (is_integer)
+        buf_i64(out, value.number);
+    else
+        json_write_string(out, value.text);
+    return is_integer ? column->logical == PARQUET_PLAIN
+                      : column->logical == PARQUET_STRING && str_is_utf8(value.text);
+}
+
+/* Writes nothing if the node has no value. */
+static status write_typed(struct assembly *assembly, const struct parquet_node *node)
+{
+    const struct parquet_cells *first = first_of(assembly, node);
+    struct buf *out = &assembly->typed;
+    size_t start = out->size;
+    if (first == NULL || first->is_at_end || first->definition < node->definition ||
+        node->is_repeated || node->kind > PARQUET_STRUCT)
+        return pass_over(assembly, node, true);
+    if (node->kind == PARQUET_LEAF) {
+        if (!write_typed_leaf(&assembly->records->file->columns[node->first_column], first->value,
+                              out))
+            out->size = start;
+        return pass_over(assembly, node, true);
+    }
+    for (size_t i = 0; i < node->child_count; i++) {
+        size_t mark = out->size;
+        buf_byte(out, mark == start ? '{' : ',');
+        json_write_string(out, node->children[i].name);
+        buf_byte(out, ':');
+        size_t value = out->size;
+        TRY(write_typed(assembly, &node->children[i]));
+        out->size = out->size == value ? mark : out->size;
+    }
+    buf_str(out, out->size > start ? STR("}") : STR(""));
+    return buf_finish(out, "a record of a Parquet file", assembly->diag);
+}
+
+/* --- records --- */
 
 static status write_value(struct assembly *assembly, const struct parquet_node *node);
 
@@ -104,6 +218,12 @@ static status write_value(struct assembly *assembly, const struct parquet_node *
         buf_str(&assembly->text, STR("null"));
         return pass_over(assembly, node, false);
     }
+    if (node == assembly->records->typed) {
+        buf_clear(&assembly->typed);
+        TRY(write_typed(assembly, node));
+        json_write_string(&assembly->text, buf_view(&assembly->typed));
+        return OK;
+    }
     if (node->kind != PARQUET_LEAF)
         return node->kind == PARQUET_STRUCT ? write_struct(assembly, node)
                                             : write_items(assembly, node);
@@ -111,8 +231,10 @@ static status write_value(struct assembly *assembly, const struct parquet_node *
         json_write_string(&assembly->text, first->value.text);
     else if (first->physical == PARQUET_BOOLEAN)
         buf_str(&assembly->text, first->value.number != 0 ? STR("true") : STR("false"));
-    else
+    else if (first->physical <= PARQUET_INT64)
         buf_i64(&assembly->text, first->value.number);
+    else
+        return FAIL(assembly->diag, UNSUPPORTED, "a field of a Parquet file has another type");
     return parquet_cells_next(first, assembly->diag);
 }
 
@@ -157,6 +279,7 @@ static status read_group(struct assembly *assembly, size_t group, struct arena *
         return OK;
     TRY(ALLOCATE(arena, assembly->cells, file->column_count, assembly->diag));
     buf_init(&assembly->text, arena, PARQUET_RECORD_BYTES_MAX);
+    assembly->typed = assembly->text;
     for (size_t i = 0; i < assembly->field_count && is_ok(result); i++)
         result = open_leaves(assembly, assembly->fields[i], group, arena);
     if (is_ok(result))
@@ -184,10 +307,12 @@ status parquet_records_read(const struct parquet_records *records, struct alloca
         return FAIL(diag, INVALID, "the column %.*s of a Parquet file has no field %s",
                     STR_ARG(str_cut(records->column->name, 100)), records->fields[0]);
     for (const char *const *name = records->fields; *name != NULL; name++) {
-        ASSERT(assembly.field_count < FIELDS_MAX);
+        ASSERT(assembly.field_count + 1 < FIELDS_MAX);
         assembly.fields[assembly.field_count] = find_field(records->column, str_from(*name));
         assembly.field_count += assembly.fields[assembly.field_count] != NULL;
     }
+    if (records->typed != NULL)
+        assembly.fields[assembly.field_count++] = records->typed;
     arena_init(&arena, allocator, GROUP_BYTES_MAX);
     for (size_t group = 0; group < records->file->row_group_count && is_ok(result); group++) {
         arena_reset(&arena);

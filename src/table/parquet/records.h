@@ -19,6 +19,9 @@ struct parquet_records {
     /* `json` is borrowed during the call. CANCELLED ends the reading, as every failure does. */
     status (*take)(void *context, struct str json, struct diag *diag);
     void *context;
+    /* A further struct to read, or NULL. It becomes a text with JSON, in which dates, times and
+     * numbers have their usual forms, and values without such a form are left out. */
+    const struct parquet_node *typed;
 };
 /* Fails as parquet_cells_next does. */
 status parquet_records_read(const struct parquet_records *records, struct allocator *allocator,
