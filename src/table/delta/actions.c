@@ -187,7 +187,6 @@ static const char *const *fields_of(enum delta_kind kind, bool with_stats)
                                              "modificationTime",
                                              "dataChange",
                                              "stats",
-                                             "stats_parsed.numRecords",
                                              "tags",
                                              "baseRowId",
                                              "defaultRowCommitVersion",
@@ -217,6 +216,21 @@ static status take_record(void *context, struct str text, struct diag *diag)
     return take_action(reader, reader->kind, body, diag);
 }
 
+/* NULL: each file has its statistics as JSON, or none has them as a struct. */
+static const struct parquet_node *parsed_stats_of(const struct parquet_file *file,
+                                                  const struct parquet_node *add)
+{
+    const struct parquet_node *path = parquet_child(add, STR("path")),
+                              *stats = parquet_child(add, STR("stats"));
+    bool has_all =
+        path != NULL && stats != NULL && path->kind == PARQUET_LEAF && stats->kind == PARQUET_LEAF;
+    for (size_t i = 0; has_all && i < file->row_group_count; i++) {
+        int64_t nulls = parquet_chunk(file, i, stats->first_column).nulls;
+        has_all = nulls >= 0 && nulls == parquet_chunk(file, i, path->first_column).nulls;
+    }
+    return has_all ? NULL : parquet_child(add, STR("stats_parsed"));
+}
+
 static status read_columns(struct reader *reader, struct str location, struct arena *arena,
                            struct diag *diag)
 {
@@ -230,7 +244,7 @@ static status read_columns(struct reader *reader, struct str location, struct ar
     TRY(parquet_tree(&file, arena, diag, &root));
     for (enum delta_kind kind = 0; kind <= DELTA_SIDECAR; kind++) {
         bool is_file = kind == DELTA_ADD || kind == DELTA_REMOVE;
-        const struct parquet_records records = {
+        struct parquet_records records = {
             .file = &file,
             .source = &source.base,
             .column = parquet_child(&root, str_from(delta_kind_name(kind))),
@@ -239,6 +253,8 @@ static status read_columns(struct reader *reader, struct str location, struct ar
             .take = take_record,
             .context = reader};
         reader->kind = kind;
+        if (kind == DELTA_ADD && reading->with_stats && records.column != NULL)
+            records.typed = parsed_stats_of(&file, records.column);
         if (records.column != NULL && ((reading->kinds >> kind & 1) != 0 ||
                                        (kind == DELTA_SIDECAR && reader->follows_sidecars)))
             TRY(parquet_records_read(&records, arena->allocator, diag));
@@ -273,4 +289,10 @@ uint64_t delta_vector_id(const struct json *vector)
     uint64_t seed =
         str_hash(json_text(vector, "storageType")) + (uint64_t)json_i64_or(vector, "offset", -1);
     return hash128(json_text(vector, "pathOrInlineDv"), seed).low;
+}
+
+struct str delta_stats_of(const struct json *add)
+{
+    struct str stats = json_text(add, "stats");
+    return stats.size > 0 ? stats : json_text(add, "stats_parsed");
 }

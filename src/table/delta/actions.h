@@ -57,3 +57,5 @@ status delta_read_checkpoint(const struct delta_reading *reading, struct str loc
 
 /* Delta identifies a file by its path together with this id of its vector. 0: `vector` is NULL. */
 uint64_t delta_vector_id(const struct json *vector);
+/* The statistics of an add as JSON, in whichever form the log has them; empty: it has none. */
+struct str delta_stats_of(const struct json *add);

@@ -6,6 +6,7 @@
  * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Checkpoint Schema")
  */
 #include "table/delta/columns.h"
+#include "table/delta/parsed_stats.h"
 #include "table/delta/tidy.h"
 #include "table/writer/rows.h"
 
@@ -25,6 +26,7 @@
     FIELD("deletionVector", STRUCT(TEXT("storageType") TEXT("pathOrInlineDv") INT("offset")        \
                                    INT("sizeInBytes") FIELD("cardinality", "\"long\""))) ","       \
     LONG("baseRowId") LONG("defaultRowCommitVersion")
+/* The field stats_parsed takes the place of the "@". */
 static const char action_schema[] = STRUCT(
     FIELD("protocol", STRUCT(INT("minReaderVersion") INT("minWriterVersion")
                              LIST("readerFeatures") "," LIST("writerFeatures"))) ","
@@ -35,7 +37,7 @@ static const char action_schema[] = STRUCT(
     FIELD("txn", STRUCT(TEXT("appId") LONG("version") FIELD("lastUpdated", "\"long\""))) ","
     FIELD("domainMetadata", STRUCT(TEXT("domain") TEXT("configuration") BOOL("removed"))) ","
     FIELD("add", STRUCT(FILE_FIELDS LONG("modificationTime") TEXT("stats")
-                        TEXT("clusteringProvider") MAP("tags"))) ","
+                        TEXT("clusteringProvider") MAP("tags") "@")) ","
     FIELD("remove", STRUCT(FILE_FIELDS LONG("deletionTimestamp") BOOL("extendedFileMetadata"))));
 /* clang-format on */
 
@@ -45,6 +47,7 @@ struct checkpoint {
     struct foreign_columns
         columns; /* the children of the root are in the order of enum delta_kind */
     struct rows_batch *batch;
+    bool has_parsed_stats;
     uint64_t actions, files;
 };
 
@@ -55,18 +58,9 @@ bool delta_remove_is_young(const struct foreign_store *store, const struct delta
            store->now_ms - delta_file_retention_ms(delta_configuration(state));
 }
 
-/* Some checkpoints have statistics only as columns. Of these, the number of rows is needed. */
-static bool write_parsed_stats(const struct json *add, struct buf *out)
-{
-    int64_t rows = json_i64_or(json_get(add, "stats_parsed"), "numRecords", -1);
-    if (rows >= 0)
-        buf_printf(out, "\"{\\\"numRecords\\\":%" PRId64 ",\\\"tightBounds\\\":false}\"", rows);
-    return rows >= 0;
-}
-
-/* Leaves out the members that a checkpoint does not have. */
+/* Leaves out the members that a checkpoint does not have. `stats` may be NULL. */
 static void write_known(const struct foreign_column *column, const struct json *value,
-                        struct buf *out)
+                        bool is_action, const struct json *stats, struct buf *out)
 {
     if (column->type.kind != SCHEMA_STRUCT || !json_is(value, JSON_OBJECT)) {
         json_write(out, value);
@@ -75,39 +69,61 @@ static void write_known(const struct foreign_column *column, const struct json *
     size_t start = out->size;
     for (size_t i = 0; i < column->child_count; i++) {
         const struct foreign_column *child = &column->children[i];
-        const struct json *member = json_get_str(value, child->name);
+        const struct json *member = is_action && str_is(child->name, "stats_parsed")
+                                        ? stats
+                                        : json_get_str(value, child->name);
         size_t mark = out->size;
-        buf_str(out, mark == start ? STR("{\"") : STR(",\""));
-        buf_str(out, child->name);
-        buf_str(out, STR("\":"));
-        if (str_is(child->name, "dataChange"))
+        buf_byte(out, mark == start ? '{' : ',');
+        json_write_string(out, child->name);
+        buf_byte(out, ':');
+        if (is_action && str_is(child->name, "dataChange"))
             buf_str(out, STR("false"));
+        else if (is_action && str_is(child->name, "stats") && delta_stats_of(value).size > 0)
+            json_write_string(out, delta_stats_of(value));
         else if (!json_is_null(member))
-            write_known(child, member, out);
-        else if (!str_is(child->name, "stats") || !write_parsed_stats(value, out))
+            write_known(child, member, false, NULL, out);
+        else
             out->size = mark;
     }
     buf_str(out, out->size == start ? STR("{}") : STR("}"));
+}
+
+static status add_row(struct checkpoint *checkpoint, const struct delta_action *action,
+                      bool with_parsed_stats, struct diag *diag)
+{
+    struct json_limits limits = json_limits_document();
+    struct rows_input input = {.row = NULL};
+    const struct json *stats = NULL;
+    struct buf text;
+    limits.keeps_reals = with_parsed_stats; /* A decimal's bound needs all its digits. */
+    if (with_parsed_stats)
+        TRY(json_parse(action->arena, delta_stats_of(action->body), &limits, diag, &stats));
+    buf_init(&text, action->arena, DELTA_ACTION_BYTES_MAX);
+    buf_printf(&text, "{\"%s\":", delta_kind_name(action->kind));
+    write_known(&checkpoint->columns.root.children[action->kind], action->body, true, stats, &text);
+    buf_byte(&text, '}');
+    TRY(buf_finish(&text, "an action of a checkpoint", diag));
+    TRY(json_parse(action->arena, buf_view(&text), &limits, diag, &input.row));
+    return rows_add(checkpoint->batch, &input, diag);
 }
 
 static status add_action(void *context, const struct delta_action *action, struct diag *diag)
 {
     struct checkpoint *checkpoint = context;
     struct foreign_store *store = checkpoint->store;
-    struct rows_input input = {.row = NULL};
-    struct buf text;
     bool is_removed = json_bool_or(action->body, "removed", false);
     if (action->kind == DELTA_REMOVE
             ? !delta_remove_is_young(store, checkpoint->state, action->body)
             : action->kind == DELTA_DOMAIN && is_removed)
         return OK;
     ASSERT((size_t)action->kind < checkpoint->columns.root.child_count);
-    buf_init(&text, action->arena, DELTA_ACTION_BYTES_MAX);
-    buf_printf(&text, "{\"%s\":", delta_kind_name(action->kind));
-    write_known(&checkpoint->columns.root.children[action->kind], action->body, &text);
-    buf_byte(&text, '}');
-    TRY(json_parse_buf(&text, diag, &input.row));
-    TRY(rows_add(checkpoint->batch, &input, diag));
+    bool parses = checkpoint->has_parsed_stats && action->kind == DELTA_ADD;
+    status added = add_row(checkpoint, action, parses, diag);
+    if (parses && added.code == STATUS_INVALID) { /* The statistics do not fit the columns. */
+        diag_reset(diag);
+        added = add_row(checkpoint, action, false, diag);
+    }
+    TRY(added);
     checkpoint->files += action->kind == DELTA_ADD;
     checkpoint->actions++;
     return foreign_progress(store, 1, diag);
@@ -121,11 +137,14 @@ static status describe(struct checkpoint *checkpoint, struct arena *arena, struc
     const struct json *json;
     struct buf text;
     buf_init(&text, arena, DELTA_ACTION_BYTES_MAX);
-    buf_str(&text, STR("{\"schemaString\":"));
-    json_write_string(&text, str_from(action_schema));
-    buf_byte(&text, '}');
-    TRY(json_parse_buf(&text, diag, &json));
-    TRY(delta_columns_parse(json, arena, diag, &checkpoint->columns));
+    struct str rest = str_from(action_schema), first;
+    (void)str_split(&rest, '@', &first);
+    buf_str(&text, first);
+    TRY(delta_write_parsed_stats_field(checkpoint->state, diag, &text));
+    checkpoint->has_parsed_stats = text.size > first.size;
+    buf_str(&text, rest);
+    TRY(buf_finish(&text, "the schema of a checkpoint", diag));
+    TRY(foreign_columns_parse(&checkpoint->columns, buf_view(&text), NULL, arena, diag));
     TRY(foreign_columns_bind(&checkpoint->columns, &binding, arena->allocator, diag));
     buf_clear(&text);
     buf_str(&text, STR("{\"format-version\":2,\"location\":\"-\",\"default-spec-id\":0,"

@@ -4,14 +4,20 @@
  */
 #include "table/delta/columns.h"
 
-status delta_columns_parse(const struct json *metadata, struct arena *arena, struct diag *diag,
+status delta_columns_parse(const struct delta_state *state, struct arena *arena, struct diag *diag,
                            struct foreign_columns *out)
 {
+    const struct json *metadata = state->metadata;
+    uint64_t last_id = 0;
     const struct json *configuration = json_get(metadata, "configuration"), *value;
-    struct str mode = json_text(configuration, "delta.columnMapping.mode"), key;
+    struct str mode = json_text(configuration, DELTA_MAPPING), key;
     struct str provider = json_text(json_get(metadata, "format"), "provider");
+    if ((delta_features_of(state->protocol) & DELTA_HAS(MAPPING)) == 0)
+        mode = STR("none");
     *out = (struct foreign_columns){.is_mapped_by_id = str_eq_nocase(mode, STR("id"))};
     out->is_mapped = out->is_mapped_by_id || str_eq_nocase(mode, STR("name"));
+    if (out->is_mapped && str_to_u64(json_text(configuration, DELTA_LAST_COLUMN_ID), &last_id))
+        out->last_given_id = (int32_t)u64_min(last_id, INT32_MAX);
     out->allows_missing_ids =
         str_eq_nocase(json_text(configuration, FOREIGN_MISSING_IDS), STR("true"));
     if (provider.size > 0 && !str_eq_nocase(provider, STR("parquet")))

@@ -8,6 +8,7 @@
 
 #define DELTA_ENABLED "delta-log.enabled"
 #define DELTA_WRITERS "delta-log.writers"
+#define DELTA_TIMES_IN_UTC "delta-log.times-in-utc"
 #define DELTA_FOLLOWED "delta-log.state" /* of a followed table: its delta_state */
 
 /* Who writes the table as Delta. The numbers are on disk. */
@@ -35,3 +36,4 @@ int64_t delta_checkpoint_interval(const struct json *settings);
 /* The names of the columns in which files then have these ids, and the rows' versions. */
 #define DELTA_ROW_ID_COLUMN "delta.rowTracking.materializedRowIdColumnName"
 #define DELTA_ROW_VERSION_COLUMN "delta.rowTracking.materializedRowCommitVersionColumnName"
+#define DELTA_MAPPING "delta.columnMapping.mode"

@@ -7,6 +7,8 @@
  */
 #include "table/delta/values.h"
 
+#include "table/delta/properties.h"
+
 #include <math.h>
 #include <stdlib.h>
 
@@ -14,8 +16,8 @@ enum { MICROS = 1000000, FIRST_DAY = -719162, LAST_DAY = 2932896 };
 
 /* --- partition values --- */
 
-static const struct avro_datum *identity_of(const struct spec *spec, const struct data_file *file,
-                                            int32_t column)
+const struct avro_datum *delta_partition_value(const struct spec *spec,
+                                               const struct data_file *file, int32_t column)
 {
     for (size_t i = 0; spec != NULL && i < spec->field_count; i++) {
         const struct spec_field *field = &spec->fields[i];
@@ -51,13 +53,66 @@ static void write_partition_value(struct lake_type type, const struct lake_value
     }
 }
 
-status delta_partition_write(const struct foreign_columns *columns, const struct spec *spec,
+struct spelling {
+    struct str text;
+    bool is_ambiguous;
+};
+
+void delta_value_texts_init(struct delta_value_texts *texts, struct arena *arena, bool is_utc)
+{
+    *texts = (struct delta_value_texts){{arena->allocator, sizeof(struct spelling)}, arena, is_utc};
+}
+
+static struct hash128 id_of(const struct foreign_column *column, const struct lake_value *value)
+{
+    enum lake_class class_ = lake_class_of(column->type.kind);
+    struct str number = {(const char *)value, class_ == LAKE_CLASS_DECIMAL ? sizeof(value->decimal)
+                                                                           : sizeof(value->i64)};
+    return hash128(class_ == LAKE_CLASS_BYTES ? value->bytes : number, (uint64_t)column->id);
+}
+
+static bool has_zone(struct str time)
+{
+    int64_t micros = 0;
+    return !lake_timestamp_parse(time, MICROS, false, &micros);
+}
+
+status delta_value_texts_note(struct delta_value_texts *texts,
+                              const struct foreign_columns *columns, const struct json *values,
+                              struct arena *scratch, struct diag *diag)
+{
+    struct avro_datum *all = NULL;
+    TRY(ALLOCATE(scratch, all, columns->partition_count + 1, diag));
+    status read = foreign_partition_read(columns, values, scratch, NULL, all);
+    if (!is_ok(read)) /* The commit may replace the table with one of other types. */
+        return read.code == STATUS_NOMEM ? NO_MEMORY(diag) : OK;
+    for (size_t i = 0; i < columns->partition_count; i++) {
+        const struct foreign_column *column = columns->partitions[i];
+        struct spelling *known;
+        struct lake_value value;
+        struct str text;
+        bool is_new = false;
+        if (all[i].kind == AVRO_DATUM_NULL ||
+            !lake_value_from_datum(column->type, &all[i], &value) ||
+            !json_as_str(json_get_str(values, column->physical), &text))
+            continue;
+        TRY(id_set_add(&texts->known, id_of(column, &value), diag, (void *)&known, &is_new));
+        if (is_new)
+            TRY(TEXT_COPY(texts->arena, known->text, text, diag));
+        known->is_ambiguous |= column->type.kind == SCHEMA_TIMESTAMPTZ && !texts->is_utc &&
+                               has_zone(text) != has_zone(known->text);
+    }
+    return OK;
+}
+
+status delta_partition_write(const struct delta_value_texts *texts,
+                             const struct foreign_columns *columns, const struct spec *spec,
                              const struct data_file *file, struct diag *diag, struct buf *out)
 {
     buf_byte(out, '{');
     for (size_t i = 0; i < columns->partition_count; i++) {
         const struct foreign_column *column = columns->partitions[i];
-        const struct avro_datum *datum = identity_of(spec, file, column->id);
+        const struct avro_datum *datum = delta_partition_value(spec, file, column->id);
         struct lake_value value;
         buf_str(out, i > 0 ? STR(",") : STR(""));
         json_write_string(out, column->physical);
@@ -70,6 +125,17 @@ status delta_partition_write(const struct foreign_columns *columns, const struct
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         "a new file is not partitioned by %.*s, as all of this Delta table must be",
                         STR_ARG(str_cut(column->name, 100)));
+        const struct spelling *known = id_set_find(&texts->known, id_of(column, &value));
+        if (known != NULL && known->is_ambiguous)
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "the commit merges files whose partition %.*s has the time %.*s with and "
+                        "without a zone. If all Delta clients use UTC, set " DELTA_TIMES_IN_UTC
+                        "=true",
+                        STR_ARG(str_cut(column->name, 100)), STR_ARG(str_cut(known->text, 40)));
+        if (known != NULL) {
+            json_write_string(out, known->text);
+            continue;
+        }
         if (lake_class_of(column->type.kind) == LAKE_CLASS_BYTES &&
             (value.bytes.size == 0 || !str_is_utf8(value.bytes)))
             return FAIL(diag, ILLEGAL_ARGUMENT,
@@ -191,6 +257,13 @@ status delta_check_narrow(const struct foreign_column *parent, const struct data
         const struct data_metric *metric = max == 0 ? NULL : data_metric_find(file, column->id);
         struct lake_value lower, upper;
         TRY(delta_check_narrow(column, file, diag));
+        const struct data_metric *nulls =
+            str_is(column->spark_type, "void") ? data_metric_find(file, column->id) : NULL;
+        if (nulls != NULL &&
+            (nulls->lower.data != NULL || (nulls->nulls >= 0 && nulls->nulls < nulls->values)))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "the column %.*s has the type void in Delta, so it can hold only NULL",
+                        STR_ARG(str_cut(column->name, 100)));
         if (max == 0 || (metric != NULL && metric->nulls >= 0 && metric->nulls == metric->values))
             continue;
         if (metric == NULL || metric->lower.data == NULL || metric->upper.data == NULL ||

@@ -10,7 +10,7 @@
 
 enum {
     /* Delta's next column takes maxColumnId + 1, so ids that tarn makes up lie far above. */
-    MADE_UP_FIRST = 1000000
+    MADE_UP_STEP = 1000000
 };
 
 struct known {
@@ -23,6 +23,7 @@ struct binder {
     struct id_set names;  /* a parent's id and a name: struct known */
     struct id_set owners; /* an id: the hash128 of the same */
     struct diag *diag;
+    int64_t first_new_id;
 };
 
 static struct hash128 name_key(int32_t parent, struct str name)
@@ -110,7 +111,8 @@ static status bind_known(struct binder *binder, struct foreign_column *parent)
             binding->has_other_ids = true;
             return FAIL(binder->diag, ILLEGAL_ARGUMENT,
                         "column mapping gives the column %.*s the id %d, and Iceberg has other ids "
-                        "for the table's columns",
+                        "for the table's columns. Turn column mapping or icebergCompatV2 on with "
+                        "`tarn table properties set`",
                         STR_ARG(str_cut(column->name, 100)), column->given_id);
         }
         column->id = known != NULL ? known->id : column->given_id != 0 ? column->given_id : -1;
@@ -130,7 +132,7 @@ static status bind_new(struct binder *binder, struct foreign_column *parent, boo
         if (column->id < 0 && (takes_all || parent->type.kind == SCHEMA_STRUCT)) {
             if (*last >= FOREIGN_ID_MAX)
                 return FAIL(binder->diag, ILLEGAL_ARGUMENT, "the table has used up its field ids");
-            *last = (int32_t)i64_max(*last + 1, binder->is_mapped ? MADE_UP_FIRST : 0);
+            *last = (int32_t)i64_max(*last + 1, binder->first_new_id);
             column->id = *last;
         }
         TRY(bind_new(binder, column, takes_all));
@@ -147,6 +149,11 @@ status foreign_columns_bind(struct foreign_columns *columns, struct foreign_bind
                             {allocator, sizeof(struct hash128)},
                             diag};
     status result = OK;
+    /* Old files may have the id of a column that was dropped before tarn saw the table. */
+    int64_t given = i64_min(columns->last_given_id, FOREIGN_ID_MAX - 1);
+    binding->last_column_id = (int32_t)i64_max(binding->last_column_id, given);
+    if (columns->is_mapped)
+        binder.first_new_id = (given / MADE_UP_STEP + 1) * MADE_UP_STEP;
     columns->root.names = binding->mapping;
     TRY_OUT(result, learn_all(&binder));
     TRY_OUT(result, bind_known(&binder, &columns->root));

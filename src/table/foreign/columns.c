@@ -26,7 +26,7 @@ static const struct {
              {"binary", "binary", SCHEMA_BINARY},
              {"variant", "variant", SCHEMA_VARIANT},
 
-             /* Iceberg's type "unknown" needs format version 3, and DuckDB cannot open it. */
+             /* where it cannot be left out, as in a list */
              {"void", "int", SCHEMA_INT}};
 
 void foreign_write_iceberg_type(struct lake_type type, struct buf *out)
@@ -74,6 +74,7 @@ static bool parse_decimal(struct str text, struct lake_type *out)
 static status parse_leaf(struct parser *parser, struct str text, struct foreign_column *column)
 {
     column->spark_type = text;
+    parser->columns->has_void |= str_is(text, "void");
     for (size_t i = 0; i < COUNTOF(types); i++) {
         if (!str_is(text, types[i].spark))
             continue;
@@ -90,11 +91,9 @@ static status parse_leaf(struct parser *parser, struct str text, struct foreign_
 
 static status note_rule(struct parser *parser, const struct foreign_column *column)
 {
-    static const char *const rules[][2] = {
-        {"delta.invariants", "has an invariant"},
-        {"delta.generationExpression", "is generated"},
-        {"delta.identity.start", "is an identity column"},
-        {"__CHAR_VARCHAR_TYPE_STRING", "has a limit on its length"}};
+    static const char *const rules[][2] = {{"delta.invariants", "has an invariant"},
+                                           {"delta.generationExpression", "is generated"},
+                                           {"delta.identity.start", "is an identity column"}};
     for (size_t i = 0; i < COUNTOF(rules) && parser->columns->rule.size == 0; i++) {
         if (json_is_null(json_get(column->metadata, rules[i][0])))
             continue;
@@ -102,6 +101,56 @@ static status note_rule(struct parser *parser, const struct foreign_column *colu
                         STR_ARG(str_cut(column->name, NAME_SHOWN)), rules[i][1]));
     }
     return OK;
+}
+
+/* Finds the next text type in a type of Spark's SQL, such as struct<a:string,b:varchar(5)>. */
+static bool next_length(struct str *type, uint64_t *out)
+{
+    while (type->size > 0) {
+        size_t end = 0;
+        while (end < type->size && str_find(STR("<>,:"), type->data[end]) < 0)
+            end++;
+        struct str word = str_trim(str_slice(*type, 0, end));
+        bool is_name = end < type->size && type->data[end] == ':';
+        *type = str_from_pos(*type, end + 1);
+        *out = 0;
+        if (!is_name && str_starts(word, STR("string")))
+            return true;
+        if (!is_name && (str_starts(word, STR("char(")) || str_starts(word, STR("varchar("))))
+            return str_ends(word, STR(")")) &&
+                   str_to_u64(str_slice(word, (size_t)str_find(word, '(') + 1, word.size - 1),
+                              out) &&
+                   *out > 0;
+    }
+    return false;
+}
+
+static bool take_lengths(struct str *type, struct foreign_column *column)
+{
+    uint64_t length = 0;
+    for (size_t i = 0; i < column->child_count; i++)
+        if (!take_lengths(type, &column->children[i]))
+            return false;
+    if (column->type.kind == SCHEMA_STRING && !next_length(type, &length))
+        return false;
+    if (length > 0)
+        column->max_length = (uint32_t)u64_min(length, UINT32_MAX);
+    return true;
+}
+
+static status note_limits(struct parser *parser, struct foreign_column *column)
+{
+    struct str type = json_text(column->metadata, FOREIGN_LENGTHS);
+    struct str value = str_trim(json_text(column->metadata, "CURRENT_DEFAULT"));
+    uint64_t more = 0;
+    column->has_default = value.size > 0 && !str_eq_nocase(value, STR("null"));
+    parser->columns->has_defaults |= column->has_default;
+    parser->columns->has_lengths |= type.size > 0;
+    if (type.size == 0 || (take_lengths(&type, column) && !next_length(&type, &more)))
+        return OK;
+    return TEXT_PRINTF(parser->arena, parser->columns->rule, parser->diag,
+                       "the column %.*s has a limit on its length that tarn cannot read",
+                       STR_ARG(str_cut(column->name, NAME_SHOWN)));
 }
 
 static status parse_type(struct parser *parser, const struct json *type, struct str path,
@@ -128,7 +177,7 @@ static status parse_field(struct parser *parser, const struct json *field, unsig
     TRY(note_rule(parser, column));
     TRY(parse_type(parser, json_get(field, "type"), column->physical, depth, column));
     parser->nested_ids = above;
-    return OK;
+    return note_limits(parser, column);
 }
 
 /* An element, key or value. Only tables with icebergCompat give them ids. */
@@ -179,8 +228,12 @@ static status parse_type(struct parser *parser, const struct json *type, struct 
         TRY(parse_inner(parser, json_get(type, "keyType"), path, depth, &children[0]));
         return parse_inner(parser, json_get(type, "valueType"), path, depth, &children[1]);
     }
-    for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &field);)
-        TRY(parse_field(parser, field, depth, &children[column->child_count++]));
+    column->fields = fields;
+    for (struct json_iter iter = json_iter(fields); json_next(&iter, NULL, &field);) {
+        parser->columns->has_void |= foreign_is_void(field);
+        if (!foreign_is_void(field) || (iter.left == 0 && column->child_count == 0))
+            TRY(parse_field(parser, field, depth, &children[column->child_count++]));
+    }
     return OK;
 }
 

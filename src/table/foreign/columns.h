@@ -15,15 +15,20 @@ enum { FOREIGN_ID_MAX = 2147000000 };
 /* With column mapping, Spark gives ids to a file's fields, but not to what is in lists and maps. */
 #define FOREIGN_MISSING_IDS "tarn.allowMissingFieldIds"
 
+#define FOREIGN_LENGTHS "__CHAR_VARCHAR_TYPE_STRING"
+
 struct foreign_column {
     struct str name, physical; /* "element", "key" and "value" in lists and maps */
     struct lake_type type;     /* Iceberg's */
     struct str spark_type;     /* of a leaf: "short" */
     bool is_nullable, is_partition;
     int32_t given_id;            /* that column mapping gives it; 0: none */
+    uint32_t max_length;         /* of a char or varchar, in characters; 0: no limit */
+    bool has_default;            /* other than NULL, for rows that are written without a value */
     const struct json *metadata; /* of a struct's field */
     struct foreign_column *children;
     size_t child_count;
+    const struct json *fields; /* of a struct, with the void ones */
     /* Set by foreign_columns_bind. */
     int32_t id;
     const struct json *names;     /* the name mapping of its children, before this schema */
@@ -33,8 +38,12 @@ struct foreign_columns {
     struct foreign_column root;
     bool is_mapped, is_mapped_by_id;
     bool allows_missing_ids;
-    bool is_hive_style; /* of a Hudi or Hive table, whose files may have names in lower case */
-    bool has_variant;   /* It needs format version 3. */
+    bool will_be_rewritten; /* Only a compaction is going to read the files. */
+    bool is_hive_style;     /* of a Hudi or Hive table, whose files may have names in lower case */
+    bool has_variant;       /* It needs format version 3. */
+    bool has_void; /* PyIceberg opens a file with such a column only in format version 3. */
+    bool has_lengths, has_defaults;
+    int32_t last_given_id; /* by column mapping, also to columns that were dropped */
     const struct foreign_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;
     struct str schema; /* These two are what was parsed. */
@@ -51,6 +60,11 @@ const struct foreign_column *foreign_child_named(const struct foreign_column *pa
                                                  struct str physical, size_t hint);
 const struct foreign_column *foreign_child_with_id(const struct foreign_column *parent, int32_t id,
                                                    size_t hint);
+/* Such a field holds only NULL, and is left out, because DuckDB cannot open Iceberg's "unknown". */
+static inline bool foreign_is_void(const struct json *field)
+{
+    return str_is(json_text(field, "type"), "void");
+}
 bool foreign_is_lower_case(struct str name);
 /* The name of a leaf's type in Iceberg's schemas, as a JSON string. */
 void foreign_write_iceberg_type(struct lake_type type, struct buf *out);

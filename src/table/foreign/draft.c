@@ -87,7 +87,7 @@ static status define_schema(struct foreign_draft *draft, bool *out_is_new)
     struct buf text = text_of(draft);
     const struct json *json;
     struct schema *schema;
-    if (draft->columns.has_variant && table->format_version < 3) {
+    if ((draft->columns.has_variant || draft->columns.has_void) && table->format_version < 3) {
         buf_str(&draft->updates,
                 STR(",{\"action\":\"upgrade-format-version\",\"format-version\":3}"));
         table->format_version = 3;

@@ -12,7 +12,7 @@
 
 struct check {
     const struct foreign_columns *columns;
-    const struct foreign_footer *footer;
+    struct foreign_footer *footer;
     struct parquet_column *leaves;
     bool has_ids;
     struct diag *diag;
@@ -56,13 +56,21 @@ static status find_field(const struct check *check, const struct foreign_column 
     if (check->footer->is_new && by_name != NULL && !is_exact)
         mapped = 0; /* A former spelling is only for old files. */
     *out = foreign_child_with_id(parent, check->has_ids ? node->field_id : mapped, at);
+    if (check->columns->is_mapped_by_id && node->field_id >= 0) {
+        check->footer->has_other_names |= *out != by_name;
+        if (check->footer->is_new && by_name != NULL && *out != by_name)
+            return refuse(check, node,
+                          "has the physical name of another column, so Spark's filters would lose "
+                          "rows. Give the column another name");
+        return OK;
+    }
     if (check->columns->is_mapped_by_id && check->has_ids && !check->footer->is_new)
         return OK;
     if (check->footer->is_new && by_name == NULL && mapped == 0 &&
         is_logical_name(parent, node->name))
         return refuse(check, node,
                       "has its logical name, but the table has column mapping: Delta's readers "
-                      "would show NULL. Write with Spark as Delta");
+                      "would show NULL. Write with another client");
     if (*out == by_name)
         return OK;
     if (by_name == NULL)
@@ -97,6 +105,16 @@ static bool has_type(const struct parquet_column *leaf, enum schema_type type)
     case SCHEMA_BINARY: return physical >= PARQUET_BYTE_ARRAY && leaf->logical != PARQUET_DECIMAL;
     default: return false;
     }
+}
+
+/* Delta's further changes of a type, which a cast makes without loss. */
+static bool is_widening(const struct parquet_column *leaf, struct lake_type to)
+{
+    if (to.kind == SCHEMA_DECIMAL)
+        return has_type(leaf, SCHEMA_LONG) ||
+               (leaf->logical == PARQUET_DECIMAL && leaf->scale <= (int32_t)to.scale);
+    return (to.kind == SCHEMA_DOUBLE && has_type(leaf, SCHEMA_INT)) ||
+           (to.kind == SCHEMA_TIMESTAMP && has_type(leaf, SCHEMA_DATE));
 }
 
 static bool has_legacy_calendar(const struct parquet_file *file, bool is_int96)
@@ -135,20 +153,23 @@ static status check_leaf(const struct check *check, const struct foreign_column 
     const struct parquet_file *file = &check->footer->file;
     struct parquet_column *leaf = &check->leaves[node->first_column];
     /* Some of Iceberg's readers take the digits of a decimal as they are, without an error. */
-    if (!has_type(leaf, column->type.kind) ||
-        (leaf->logical == PARQUET_DECIMAL && leaf->scale != (int32_t)column->type.scale))
-        return refuse(check, node,
-                      check->columns->is_hive_style
-                          ? "has a type that Iceberg cannot read as the table's. Rewrite the file"
-                          : "has a type that Iceberg cannot read as the table's. If the column was "
-                            "widened, rewrite the files with Delta's REORG or OPTIMIZE");
+    bool has_other_type =
+        !has_type(leaf, column->type.kind) ||
+        (leaf->logical == PARQUET_DECIMAL && leaf->scale != (int32_t)column->type.scale);
+    if (has_other_type && !(check->columns->will_be_rewritten && is_widening(leaf, column->type)))
+        return refuse(
+            check, node,
+            check->columns->is_hive_style
+                ? "has a type that Iceberg cannot read as the table's. Rewrite the file"
+                : "has a type that Iceberg cannot read as the table's. If the column was "
+                  "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT);
     bool is_int96 = leaf->physical == PARQUET_INT96;
     if ((is_int96 ? check->footer->has_old_times : has_ancient_values(file, node->first_column)) &&
         has_legacy_calendar(file, is_int96))
         return refuse(check, node,
                       "has old dates in Spark's legacy calendar, which other readers shift by "
                       "days. Rewrite the file with the rebase mode CORRECTED");
-    leaf->field_id = column->id;
+    leaf->field_id = has_other_type ? -1 : column->id;
     return OK;
 }
 
@@ -213,11 +234,17 @@ static status check_inner(const struct check *check, const struct foreign_column
 static status check_node(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node)
 {
-    if (check->has_ids && lacks_inner_id(node) && !check->columns->allows_missing_ids)
+    if (check->has_ids && lacks_inner_id(node) && !check->columns->allows_missing_ids &&
+        !check->columns->will_be_rewritten)
         return refuse(check, node,
-                      "is a list or map without field ids inside, which Iceberg's readers get "
-                      "wrong until a compaction. To go on all the same, give the Delta table the "
-                      "property " FOREIGN_MISSING_IDS "=true");
+                      check->footer->is_new
+                          ? "is a list or map without field ids inside, which Iceberg's readers "
+                            "get wrong. Write as Iceberg, or see docs/delta-columns.md for Spark"
+                          : "is a list or map without field ids inside, which Iceberg's readers "
+                            "get wrong. The files must be rewritten: " FOREIGN_REWRITE_HINT);
+    check->footer->partition_columns += column->is_partition;
+    check->footer->has_shredded_variants |=
+        column->type.kind == SCHEMA_VARIANT && parquet_child(node, STR("typed_value")) != NULL;
     if (check->columns->is_hive_style && column->type.kind == SCHEMA_LIST &&
         !(node->kind == PARQUET_LIST && has_mapped_element(node)))
         return refuse(check, node, "is no list in a form that all readers know. Rewrite the file");
@@ -276,5 +303,6 @@ status foreign_footer_read(struct foreign_store *store, const struct foreign_col
         check.leaves[i].field_id = -1;
     }
     file->columns = check.leaves;
+    footer->has_ids = check.has_ids;
     return check_node(&check, &columns->root, &footer->root);
 }

@@ -25,6 +25,11 @@ static status read_one(void *context, size_t index, struct diag *diag)
     if (one->is_known)
         return OK;
     TRY(foreign_footer_read(draft->store, &draft->columns, &footer, &one->arena, diag));
+    if (draft->is_checked && draft->columns.is_mapped_by_id && !footer.has_ids)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the table maps its columns by id, and the file %.*s has no field ids. Write "
+                    "with another client",
+                    STR_ARG(str_cut(one->file.path, 300)));
     buf_init(&one->extra_names, &one->arena, SIZE_MAX);
     foreign_write_extra_names(&draft->columns.root, &footer.root, &one->extra_names);
     TRY(foreign_partition_derive(&draft->table, &footer.file, &one->arena, diag, &one->file));

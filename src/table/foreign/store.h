@@ -60,6 +60,7 @@ struct foreign_store {
     bool (*cache_test)(struct foreign_store *self, struct hash128 key, foreign_test *test,
                        const void *context, bool *out_result);
     struct foreign_helpers *helpers; /* for an import (parts.h); may be NULL */
+    bool will_rewrite; /* An import also takes files that only a compaction can read. */
     struct allocator *allocator;
     struct prng prng;
     int64_t now_ms;

@@ -142,7 +142,8 @@ status delta__check_edit(struct table_edit *edit)
                     " to false first");
     if (is_changed(delta, STR(DELTA_FOLLOWED)))
         return FAIL(diag, ILLEGAL_ARGUMENT, "Only tarn sets the property " DELTA_FOLLOWED);
-    if (delta->from > DELTA_CLOSED && is_changed(delta, STR(FOREIGN_NAME_MAPPING)) &&
+    bool is_mapped = has_log && json_get(delta->before, DELTA_MAPPING) != NULL;
+    if ((delta->from > DELTA_CLOSED || is_mapped) && is_changed(delta, STR(FOREIGN_NAME_MAPPING)) &&
         edit->now.current_schema_id == edit->base.current_schema_id)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The files of Delta's writers need the property " FOREIGN_NAME_MAPPING

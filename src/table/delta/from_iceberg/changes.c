@@ -346,6 +346,9 @@ status delta__find_changes(struct delta_job *job)
     struct targets targets = {
         .job = job, .oldest = INT64_MAX, .old_files = {job->store->allocator, 8}};
     struct snapshot_side before, after;
+    if (job->has_compared)
+        return OK;
+    job->has_compared = true;
     TRY(read_side(job, request->state.version < 0 ? NULL : request->snapshot, &before));
     TRY(read_side(job, table_current_json(request->table), &after));
     TRY(snapshot_compare(&before, &after, job->arena, job->diag));

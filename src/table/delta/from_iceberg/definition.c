@@ -13,19 +13,25 @@
 
 #include <inttypes.h>
 
-#define VECTORS_SETTING "delta.enableDeletionVectors"
+/* The table had the feature vacuumProtocolCheck before its adoption, so a release keeps it. */
+#define OWN_VACUUM_CHECK "tarn.hadVacuumProtocolCheck"
 #define TIMESTAMPS_SETTING "delta.enableInCommitTimestamps"
 
 /* The settings that an Iceberg client may change, with the feature that "true" needs. */
 static const struct {
     const char *name;
     uint64_t feature;
-    bool is_interval;
+    bool is_interval, is_only_removed;
 } settings[] = {{"delta.appendOnly", DELTA_HAS(APPEND_ONLY)},
                 {"delta.checkpointInterval"},
                 {"delta.deletedFileRetentionDuration", .is_interval = true},
-                {"delta.enableChangeDataFeed", DELTA_HAS(CHANGE_FEED)},
-                {VECTORS_SETTING, DELTA_HAS(VECTORS)},
+                {DELTA_STATS_SETTING, .is_only_removed = true},
+                {DELTA_UNIFORM_SETTING, .is_only_removed = true},
+                {DELTA_COMPAT_SETTING, DELTA_HAS(COMPAT_2)},
+                {DELTA_SHREDDING_SETTING, DELTA_HAS(SHREDDING) | DELTA_HAS(VARIANT)},
+                {DELTA_WIDENING_SETTING, DELTA_HAS(WIDENING)},
+                {DELTA_FEED_SETTING, DELTA_HAS(CHANGE_FEED)},
+                {DELTA_VECTORS_SETTING, DELTA_HAS(VECTORS)},
                 {"delta.enableExpiredLogCleanup"},
                 {"delta.logRetentionDuration", .is_interval = true}};
 
@@ -45,7 +51,7 @@ static status check_settings(struct delta_job *job, const struct json *one,
     for (struct json_iter iter = json_iter(one); json_next(&iter, &key, &value);) {
         const struct json *there = json_get_str(other, key);
         if (str_starts(key, STR("delta.")) && !is_open_setting(key) &&
-            (there == NULL || !json_equal(value, there)))
+            !str_is(key, DELTA_MAPPING) && (there == NULL || !json_equal(value, there)))
             return FAIL(job->diag, ILLEGAL_ARGUMENT,
                         "only a Delta client can change the setting %.*s",
                         STR_ARG(str_cut(key, 100)));
@@ -55,21 +61,28 @@ static status check_settings(struct delta_job *job, const struct json *one,
 
 static status write_open_settings(struct delta_job *job, struct json_writer *w)
 {
+    uint64_t needed = (job->vector_count > 0 ? DELTA_HAS(VECTORS) : 0) |
+                      (job->new_files.have_shredded_variants ? DELTA_HAS(SHREDDING) : 0);
     for (size_t i = 0; i < COUNTOF(settings); i++) {
         struct str value = table_property(job->request->table, settings[i].name);
         int64_t ms = 0;
-        if (settings[i].feature == DELTA_HAS(VECTORS) && job->vector_count > 0) {
-            if (value.data != NULL && !property_is_true(value))
-                return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                            "the table has delete files, and " VECTORS_SETTING " is not true");
+        struct str before = json_text(delta_configuration(&job->state), settings[i].name);
+        /* features.c has refused the commit if the property says otherwise. */
+        if ((settings[i].feature & needed) != 0)
             value = STR("true");
-        }
+        if (settings[i].is_only_removed && value.data != NULL && !str_eq(value, before))
+            return FAIL(job->diag, ILLEGAL_ARGUMENT, "only a Delta client can set %s",
+                        settings[i].name);
         if (value.data == NULL)
             continue;
         if (settings[i].is_interval && !delta_interval_parse(value, &ms))
             return FAIL(job->diag, ILLEGAL_ARGUMENT,
                         "%s must be a time such as \"interval 7 days\"", settings[i].name);
-        job->features |= property_is_true(value) ? settings[i].feature : 0;
+        /* A setting that was true already may rest on the preview of its feature. */
+        if (property_is_true(value) &&
+            (!property_is_true(before) ||
+             (settings[i].feature & (DELTA_HAS(SHREDDING) | DELTA_HAS(WIDENING))) == 0))
+            job->features |= settings[i].feature;
         jw_put_str(w, settings[i].name, value);
     }
     return OK;
@@ -125,21 +138,61 @@ static status set_member(struct delta_job *job, const char *key, const struct bu
     return json_parse_buf(&text, job->diag, &job->state.metadata);
 }
 
+status delta__set(struct delta_job *job, const char *name, struct str value)
+{
+    const char *const replaced[] = {name, NULL};
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, delta_configuration(&job->state), replaced);
+    if (value.data != NULL)
+        jw_put_str(&w, name, value);
+    jw_end(&w);
+    return set_member(job, "configuration", &text);
+}
+
+bool delta__will_be_on(const struct delta_job *job, const char *setting)
+{
+    return is_open_setting(str_from(setting))
+               ? property_flag(job->request->table->properties, setting, false)
+               : delta_is_on(&job->state, setting);
+}
+
+static status make_protocol(struct delta_job *job, uint64_t features, const struct json **out)
+{
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
+    json_writer_init(&w, &text);
+    delta_protocol_write(features, &w);
+    return json_parse_buf(&text, job->diag, out);
+}
+
 static status set_schema(struct delta_job *job, const struct foreign_columns *old)
 {
-    struct buf schema, quoted;
+    struct buf schema, quoted, partitions;
+    struct str last;
     buf_init(&schema, job->arena, DELTA_ACTION_BYTES_MAX);
-    quoted = schema;
-    if (old != NULL && (old->is_mapped || old->rule.size > 0))
+    quoted = partitions = schema;
+    if (job->changes_schema && job->columns.rule.size > 0)
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "only a Delta client can change the columns: %.*s",
-                    STR_ARG(old->is_mapped ? STR("the table has column mapping") : old->rule));
-    if (old != NULL && (job->features & DELTA_HAS(CLUSTERING)) != 0)
-        return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                    "only a Delta client can change the columns: the table is clustered");
-    TRY(delta__write_schema(job, old, &schema));
+                    STR_ARG(job->columns.rule));
+    TRY(delta__write_schema(job, old, &schema, &partitions));
     TRY(buf_finish(&schema, "the schema of a Delta table", job->diag));
     json_write_string(&quoted, buf_view(&schema));
-    return set_member(job, "schemaString", &quoted);
+    TRY(set_member(job, "schemaString", &quoted));
+    if (old != NULL)
+        TRY(set_member(job, "partitionColumns", &partitions));
+    if (job->has_mapping) {
+        TRY(TEXT_PRINTF(job->arena, last, job->diag, "%" PRId64,
+                        i64_max(job->request->table->last_column_id, job->columns.last_given_id)));
+        TRY(delta__set(job, DELTA_LAST_COLUMN_ID, last));
+    }
+    struct delta_state next = job->state;
+    TRY(make_protocol(job, job->features, &next.protocol));
+    return delta_columns_parse(&next, job->arena, job->diag, &job->columns);
 }
 
 static status begin_metadata(struct delta_job *job)
@@ -204,17 +257,23 @@ status delta__define_table(struct delta_job *job)
         TRY(check_settings(job, table->properties, request->properties));
         TRY(check_settings(job, request->properties, table->properties));
     }
-    TRY(has_columns ? delta_columns_parse(job->state.metadata, job->arena, job->diag, &job->columns)
+    TRY(has_columns ? delta_columns_parse(&job->state, job->arena, job->diag, &job->columns)
                     : begin_metadata(job));
     bool is_first = request->state.version < 0;
-    /* Column mapping is Delta's own, and the log keeps it when it is taken up again. */
-    if (is_first ? !job->columns.is_mapped : !schema_same(request->schema, table->schema)) {
-        TRY(set_schema(job, is_first ? NULL : &job->columns));
-        TRY(delta_columns_parse(job->state.metadata, job->arena, job->diag, &job->columns));
-    }
+    bool was_mapped = job->columns.is_mapped;
+    TRY(delta__choose_mapping(job, was_mapped));
+    /* From then on Spark takes the ids inside lists and maps from the schema. */
+    bool needs_inner_ids = delta__will_be_on(job, DELTA_COMPAT_SETTING) &&
+                           !delta_is_on(&job->state, DELTA_COMPAT_SETTING);
+    if (is_first || job->changes_schema || job->has_mapping != was_mapped || needs_inner_ids)
+        TRY(set_schema(job, is_first && !was_mapped ? NULL : &job->columns));
     if (is_first)
         TRY(delta__had_other_names(job, &job->state.checks_footers));
-    TRY(foreign_mapping_of(table, job->arena, job->diag, &binding.mapping));
+    /* Iceberg's clients put the new names of columns into the name mapping. */
+    const struct table named = {.properties = job->has_mapping && !is_first ? request->properties
+                                                                            : table->properties};
+    if (!job->has_mapping || !is_first || was_mapped)
+        TRY(foreign_mapping_of(&named, job->arena, job->diag, &binding.mapping));
     TRY(foreign_columns_bind(&job->columns, &binding, job->store->allocator, job->diag));
     return check_spec(job);
 }
@@ -250,18 +309,21 @@ status delta__write_definition(struct delta_job *job, const struct delta_state *
     struct buf text;
     buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
     json_writer_init(&w, &text);
+    if (job->request->from == DELTA_BY_PATH &&
+        (job->features & (DELTA_HAS(VACUUM_CHECK) | DELTA_HAS(MANAGED))) == DELTA_HAS(VACUUM_CHECK))
+        TRY(delta__set(job, OWN_VACUUM_CHECK, STR("true")));
+    uint64_t kept = delta_is_on(state, OWN_VACUUM_CHECK) ? DELTA_HAS(VACUUM_CHECK) : 0;
+    if (kept != 0 && job->request->to == DELTA_BY_PATH)
+        TRY(delta__set(job, OWN_VACUUM_CHECK, (struct str){NULL, 0}));
     TRY(write_configuration(job, &w));
     TRY(set_member(job, "configuration", &text));
     if (before->metadata != NULL && json_equal(state->metadata, before->metadata))
         state->metadata = before->metadata;
     else
         TRY(write_action(job, "metaData", state->metadata));
-    uint64_t features = features_for(job->request->to, job->features);
+    uint64_t features = features_for(job->request->to, job->features) | kept;
     if (before->protocol == NULL || features != delta_features_of(before->protocol)) {
-        buf_clear(&text);
-        json_writer_init(&w, &text);
-        delta_protocol_write(features, &w);
-        TRY(json_parse_buf(&text, job->diag, &state->protocol));
+        TRY(make_protocol(job, features, &state->protocol));
         TRY(write_action(job, "protocol", state->protocol));
     }
     if (state->next_row_id == before->next_row_id)

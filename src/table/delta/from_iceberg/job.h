@@ -6,7 +6,17 @@
 #include "base/id_set.h"
 #include "table/delta/columns.h"
 #include "table/delta/from_iceberg/prepare.h"
+#include "table/delta/values.h"
 #include "table/delta/vector.h"
+#include "table/foreign/footers.h"
+
+#define DELTA_VECTORS_SETTING "delta.enableDeletionVectors"
+#define DELTA_FEED_SETTING "delta.enableChangeDataFeed"
+#define DELTA_SHREDDING_SETTING "delta.enableVariantShredding"
+#define DELTA_WIDENING_SETTING "delta.enableTypeWidening"
+#define DELTA_COMPAT_SETTING "delta.enableIcebergCompatV2"
+#define DELTA_STATS_SETTING "delta.dataSkippingStatsColumns"
+#define DELTA_UNIFORM_SETTING "delta.universalFormat.enabledFormats"
 
 /* A data file that the commit changes. */
 struct touched {
@@ -20,6 +30,13 @@ struct touched {
     struct file_deletes *deletes;
 };
 
+/* What the footers of some files have shown. */
+struct file_facts {
+    bool lack_ids, have_other_names;
+    bool have_shredded_variants, have_int96, lack_partition_columns;
+    struct str null_default; /* a column with a default that is NULL in some row */
+};
+
 struct delta_job {
     struct foreign_store *store;
     const struct delta_request *request;
@@ -29,17 +46,28 @@ struct delta_job {
     struct foreign_columns columns;
     uint64_t features;
     bool takes_up_log; /* a log exists, but may have any files */
-    bool changes_data;
+    bool changes_data, is_rollback;
     /* Why the table's files would be misread with its new schema; empty: they are not. */
     struct str schema_defect;
+    struct str name_defect; /* the same for a change that column mapping allows */
+    bool changes_schema;
+    bool loses_names;  /* A column is renamed or dropped. */
+    bool has_mapping;  /* after this commit */
     struct buf former; /* JSON strings, a comma before each */
 
     /* changes.c */
+    bool has_compared;
     struct manifest_file *lines; /* of the new snapshot */
     bool *is_new_line;
     size_t line_count;
     struct id_set touched; /* by foreign_key_id */
     bool keeps_files;      /* of the old snapshot */
+
+    /* files.c */
+    struct file_facts new_files;
+    struct delta_value_texts value_texts;
+    bool removes_files;
+    bool may_copy_rows; /* A new file does not come from an append. */
 
     /* text.c */
     struct arena text_arena;
@@ -52,10 +80,12 @@ struct delta_job {
     uint64_t added, removed, vector_count;
 };
 
-/* schema.c: writes the schemaString for the table's schema. `old` are the columns so far, or NULL.
- * Notes features, dropped columns and defects in the job. */
+/* schema.c: notes dropped columns and defects in the job. */
+status delta__compare_schemas(struct delta_job *job);
+/* Writes the schemaString and the partitionColumns for the table's schema. `old` are the columns so
+ * far, or NULL. Notes the features that the types need. */
 status delta__write_schema(struct delta_job *job, const struct foreign_columns *old,
-                           struct buf *out);
+                           struct buf *out, struct buf *out_partitions);
 /* Whether a file of the table may have a column under another name than the table. */
 status delta__had_other_names(struct delta_job *job, bool *out);
 /* Notes a name that no new column may have. */
@@ -63,10 +93,14 @@ void delta__note_former(struct delta_job *job, struct str full_name);
 
 /* definition.c: sets metadata and columns, for all but the features that files need. */
 status delta__define_table(struct delta_job *job);
+/* Changes one setting of the log. data == NULL removes it. */
+status delta__set(struct delta_job *job, const char *name, struct str value);
+/* Whether a setting that Iceberg's clients may change will be true. */
+bool delta__will_be_on(const struct delta_job *job, const char *setting);
 /* Writes the actions protocol, metaData and domainMetadata, as far as they are new. */
 status delta__write_definition(struct delta_job *job, const struct delta_state *before);
 
-/* changes.c: compares the two snapshots. */
+/* changes.c: compares the two snapshots, unless that is done already. */
 status delta__find_changes(struct delta_job *job);
 typedef status delta_visit(struct delta_job *job, const struct data_entry *entry, struct str key,
                            void *context);
@@ -76,6 +110,32 @@ status delta__each_entry(struct delta_job *job, const struct manifest_file *line
 /* Adds all deleted rows of a file to an empty set. */
 status delta__deleted_rows(struct delta_job *job, const struct touched *file, struct str key,
                            struct positions *out);
+
+/* mapping.c: before the schema is written, turns column mapping on if it is wanted or needed. */
+status delta__choose_mapping(struct delta_job *job, bool is_mapped);
+/* After the files are written, makes sure that Delta's readers find all their columns. */
+status delta__settle_mapping(struct delta_job *job);
+
+/* features.c: whether the table's features need facts about each new file. */
+bool delta__features_need_footers(const struct delta_job *job);
+/* Applies the rules of features.def to the finished commit. */
+status delta__honour_features(struct delta_job *job);
+
+/* overwrites.c: refuses an overwrite of partitions that would leave some of their rows. */
+status delta__check_overwrite(struct delta_job *job);
+
+/* checks.c: visits the added files, refuses those that Delta would misread, and sets
+ * job->new_files. */
+status delta__each_new_file(struct delta_job *job, delta_visit *visit, void *context);
+/* Reads the footers of the whole table, but stops after the first file without field ids. */
+status delta__survey_files(struct delta_job *job, struct file_facts *out);
+
+/* limits.c: checks the rows of a new file against the lengths and the defaults of the columns. */
+status delta__check_partition_limits(struct delta_job *job, const struct spec *spec,
+                                     const struct data_file *file);
+/* Any thread. */
+status delta__check_limits(const struct delta_job *job, const struct foreign_footer *footer,
+                           struct diag *diag, struct str *out_null_default);
 
 /* files.c: writes the actions add and remove. */
 status delta__write_files(struct delta_job *job);

@@ -8,6 +8,7 @@
  * P2  A table whose log was turned off, or that another cluster had, takes its log up again with
  *     one commit. A log of another table is never touched.
  */
+#include "base/property.h"
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/settings.h"
 #include "table/delta/tally.h"
@@ -185,11 +186,21 @@ static const char *operation_of(const struct delta_job *job)
                                                   : "WRITE";
 }
 
+/* An overwrite gives new ids to the rows that it copies or updates. */
+static bool keeps_row_ids(const struct delta_job *job)
+{
+    const struct table_snapshot *current = job->request->table->current;
+    int64_t before = json_i64_or(job->request->snapshot, "snapshot-id", -1);
+    return current == NULL || current->id == before ||
+           (current->parent_id == before && !str_is(current->operation, "overwrite"));
+}
+
 static status write_info(struct delta_job *job, struct str uuid)
 {
     const struct table_snapshot *current = job->request->table->current;
     const char *operation = operation_of(job);
     job->changes_data = strcmp(operation, "OPTIMIZE") != 0;
+    job->is_rollback = strcmp(operation, "RESTORE") == 0;
     buf_str(&job->text, STR("{\"commitInfo\":{"));
     if (job->request->to == DELTA_BY_CATALOG ||
         delta_is_on(&job->state, "delta.enableInCommitTimestamps"))
@@ -198,44 +209,49 @@ static status write_info(struct delta_job *job, struct str uuid)
         &job->text,
         "\"timestamp\":%" PRId64 ",\"operation\":\"%s\",\"operationParameters\":{},"
         "\"engineInfo\":\"tarn\",\"txnId\":\"%.*s\",\"tags\":{\"iceberg.snapshot-id\":\"%" PRId64
-        "\"}}}",
+        "\"",
         job->state.timestamp_ms, operation, STR_ARG(uuid), current == NULL ? -1 : current->id);
+    if (delta_is_on(&job->state, DELTA_ROW_TRACKING))
+        buf_printf(&job->text, ",\"delta.rowTracking.preserved\":\"%s\"",
+                   keeps_row_ids(job) ? "true" : "false");
+    buf_str(&job->text, STR("}}}"));
     return delta__end_line(job);
-}
-
-static status check_effect(const struct delta_job *job)
-{
-    if (job->changes_data && job->removed > 0 && !job->takes_up_log &&
-        delta_is_on(&job->state, "delta.appendOnly"))
-        return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                    "the commit removes rows, and delta.appendOnly is true");
-    return OK;
 }
 
 static status write_change(struct delta_job *job)
 {
     const struct delta_request *request = job->request;
     const struct table_snapshot *current = request->table->current;
+    bool has_log = request->state.version >= 0;
+    job->changes_schema = has_log && !schema_same(request->schema, request->table->schema);
+    if (job->changes_schema)
+        TRY(delta__compare_schemas(job));
+    bool has_defect = job->schema_defect.size + job->name_defect.size > 0;
+    bool looks_at_files =
+        !has_log || has_defect ||
+        (current == NULL ? -1 : current->id) != json_i64_or(request->snapshot, "snapshot-id", -1);
+    if (has_defect) /* It does not count if all files are replaced. */
+        TRY(delta__find_changes(job));
     TRY(delta__define_table(job));
-    bool is_same =
-        request->state.version >= 0 &&
-        (current == NULL ? -1 : current->id) == json_i64_or(request->snapshot, "snapshot-id", -1);
-    if (is_same && job->schema_defect.size == 0)
-        return OK;
-    TRY(delta__find_changes(job));
     if (job->schema_defect.size > 0 && job->keeps_files)
         return FAIL(job->diag, ILLEGAL_ARGUMENT, "%.*s", STR_ARG(job->schema_defect));
     /* A rollback, or a writer with the old schema, may still bring such files. */
-    job->state.checks_footers |= job->schema_defect.size > 0;
-    TRY(delta__write_files(job));
-    return check_effect(job);
+    job->state.checks_footers |= has_defect;
+    if (looks_at_files) {
+        TRY(delta__find_changes(job));
+        TRY(delta__write_files(job));
+        TRY(delta__check_overwrite(job));
+    }
+    return delta__honour_features(job);
 }
 
 /* Iceberg's writers could break the rule while the log is off. */
 static status check_end(struct delta_job *job)
 {
     struct foreign_columns columns;
-    TRY(delta_columns_parse(job->state.metadata, job->arena, job->diag, &columns));
+    TRY(delta_columns_parse(&job->state, job->arena, job->diag, &columns));
+    if (columns.has_lengths)
+        columns.rule = STR("a column has a limit on its length");
     if (columns.rule.size > 0)
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "the log must stay on, since %.*s. Drop that with a Delta client first",
@@ -269,8 +285,9 @@ static status write_updates(struct delta_job *job, const struct delta_state *bef
     mapping = updates;
     delta_update_settings(configuration, delta_configuration(before), request->table->properties,
                           &updates);
-    /* The files of Delta's writers have no field ids. */
-    if (request->to > DELTA_CLOSED && job->state.metadata != before->metadata) {
+    /* The files of Delta's writers have no field ids, and tarn's own need the physical names. */
+    if ((request->to > DELTA_CLOSED || job->has_mapping) &&
+        job->state.metadata != before->metadata) {
         const struct foreign_hidden hidden = delta_hidden_columns(configuration);
         foreign_write_mapping(&job->columns, &hidden, &mapping);
         foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&mapping), &updates);
@@ -336,7 +353,10 @@ status delta_prepare(struct foreign_store *store, const struct delta_request *re
     arena_init(&job.text_arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     buf_init(&job.text, &job.text_arena, 2 * (size_t)DELTA_ACTION_BYTES_MAX);
     buf_init(&job.former, arena, DELTA_ACTION_BYTES_MAX);
+    delta_value_texts_init(&job.value_texts, arena,
+                           property_flag(request->table->properties, DELTA_TIMES_IN_UTC, false));
     status result = write_commit(&job, out);
+    id_set_deinit(&job.value_texts.known);
     delta_vectors_deinit(&job.vectors);
     id_set_deinit(&job.touched);
     arena_deinit(&job.text_arena);

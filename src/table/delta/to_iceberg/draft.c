@@ -20,7 +20,8 @@ status delta__define(struct delta_draft *draft, const struct delta_state *before
                                   json_text(before->metadata, "schemaString"))};
     bool is_opened = foreign_draft_is_just_opened(base);
     TRY(delta_protocol_check(state->protocol, base->is_checked, base->diag));
-    TRY(delta_columns_parse(state->metadata, base->arena, base->diag, &definition.columns));
+    TRY(delta_columns_parse(state, base->arena, base->diag, &definition.columns));
+    definition.columns.will_be_rewritten = base->store->will_rewrite;
     TRY(foreign_draft_define(base, &definition, out_is_new));
     if (!is_opened)
         delta_update_settings(delta_configuration(state), delta_configuration(before),
@@ -57,13 +58,13 @@ status delta_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft
 status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
                           const struct data_file *known)
 {
-    const struct foreign_file file = {
-        .key = add->key,
-        .size_bytes = json_i64_or(add->body, "size", 0),
-        .values = json_get(add->body, "partitionValues"),
-        .vector = add->vector,
-        .known = known,
-        .has_old_times = delta_stats_have_old_times(json_text(add->body, "stats"))};
+    const struct foreign_file file = {.key = add->key,
+                                      .size_bytes = json_i64_or(add->body, "size", 0),
+                                      .values = json_get(add->body, "partitionValues"),
+                                      .vector = add->vector,
+                                      .known = known,
+                                      .has_old_times =
+                                          delta_stats_have_old_times(delta_stats_of(add->body))};
     ASSERT(add->kind == DELTA_ADD);
     return foreign_snapshot_add(snapshot, &file);
 }

@@ -17,7 +17,7 @@ struct delta_draft {
 /* Continues `table`, whose log has `state`. */
 status delta_draft_open(struct delta_draft *draft, const struct table *table,
                         const struct delta_state *state);
-/* PyIceberg cannot write version 3, so only a variant column raises a new table to it. */
+/* PyIceberg cannot write version 3, so only a variant or void column raises a new table to it. */
 enum { DELTA_FORMAT_VERSION = 2 };
 status delta_draft_create(struct delta_draft *draft, struct str uuid);
 /* Takes the definition in draft->state, where it differs from `before`. *out_is_new: as

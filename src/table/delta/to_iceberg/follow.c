@@ -17,6 +17,12 @@
 
 enum { TEXT_BYTES_MAX = 512 << 20, LARGE_COMMIT_BYTES = 256 << 10 };
 
+/* Whether the log is the reason, and not the storage or memory. */
+static bool is_of_log(status result)
+{
+    return result.code == STATUS_NOT_FOUND || status_class_of(result.code) == CLASS_INVALID;
+}
+
 static status take_info(void *context, const struct delta_action *action, struct diag *diag)
 {
     (void)diag;
@@ -40,12 +46,78 @@ static status time_of(struct foreign_store *store, int64_t version, struct arena
     return OK;
 }
 
+struct identity {
+    const struct delta_state *known;
+    struct delta_commit_info info;
+    bool has_other_id;
+};
+
+static status compare_identity(void *context, const struct delta_action *action, struct diag *diag)
+{
+    struct identity *identity = context;
+    (void)diag;
+    delta_note_info(action, &identity->info);
+    if (action->kind == DELTA_METADATA)
+        identity->has_other_id =
+            !str_eq(json_text(action->body, "id"), json_text(identity->known->metadata, "id"));
+    /* Writers put a metaData before the files. */
+    return action->kind == DELTA_ADD && identity->info.timestamp_ms != 0
+               ? (status){STATUS_CANCELLED}
+               : OK;
+}
+
 status delta_follow_is_replaced(struct foreign_store *store, const struct delta_state *known,
                                 struct arena *arena, struct diag *diag, bool *out)
 {
-    int64_t timestamp_ms = 0;
-    TRY(time_of(store, known->version, arena, diag, &timestamp_ms));
-    *out = timestamp_ms != 0 && timestamp_ms != known->timestamp_ms;
+    struct identity identity = {known};
+    const struct delta_reading reading = {
+        store, 1U << DELTA_COMMIT_INFO | 1U << DELTA_METADATA | 1U << DELTA_ADD,
+        .take = compare_identity, .context = &identity};
+    struct delta_segment segment;
+    struct delta_state now;
+    status read = delta_read_commit(
+        &reading, delta_log_file(store->location, known->version, ".json", arena), diag);
+    if (read.code != STATUS_NOT_FOUND && (read.code != STATUS_CANCELLED || diag->count > 0))
+        TRY(read);
+    diag_reset(diag);
+    *out = identity.has_other_id ||
+           (identity.info.timestamp_ms != 0 && identity.info.timestamp_ms != known->timestamp_ms);
+    if (*out || identity.info.timestamp_ms != 0)
+        return OK;
+    /* The commit is gone or names no time, so only the table's id can tell. */
+    TRY(delta_segment_find(store, known->version, arena, diag, &segment));
+    read = delta_state_replay(store, &segment, arena, diag, &now);
+    if (!is_of_log(read))
+        TRY(read);
+    diag_reset(diag);
+    *out = !is_ok(read) || !str_eq(json_text(now.metadata, "id"), json_text(known->metadata, "id"));
+    return OK;
+}
+
+static status take_nothing(void *context, const struct delta_action *action, struct diag *diag)
+{
+    (void)context;
+    (void)action;
+    (void)diag;
+    return OK;
+}
+
+/* A writer that died may have left half a checkpoint. Spark then starts from an earlier one. */
+static status skip_cut_checkpoints(struct foreign_store *store, struct delta_listing *listing,
+                                   struct diag *diag)
+{
+    const struct delta_reading reading = {store, .take = take_nothing};
+    for (; listing->checkpoint_count > 0 && listing->oldest >= 0; listing->checkpoint_count--) {
+        const struct delta_checkpoint *last = &listing->checkpoints[listing->checkpoint_count - 1];
+        status read = OK;
+        if (last->version <= listing->oldest && listing->unbroken_from > 0)
+            return OK;
+        for (size_t i = 0; i < last->file_count && is_ok(read); i++)
+            read = delta_read_checkpoint(&reading, last->files[i], diag);
+        if (!is_of_log(read))
+            return read;
+        diag_reset(diag);
+    }
     return OK;
 }
 
@@ -56,6 +128,7 @@ static status list_log(struct foreign_store *store, struct arena *arena, struct 
     if (out->newest < 0)
         return FAIL(diag, NOT_FOUND, "%.*s has no Delta log",
                     STR_ARG(str_cut(store->location, 300)));
+    TRY(skip_cut_checkpoints(store, out, diag));
     if (out->oldest < 0)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the Delta log lacks a commit before version %" PRId64
@@ -95,12 +168,6 @@ static status take_next(struct delta_draft *draft)
     return delta_draft_commit(
         draft, &segment,
         delta_log_file(draft->base.store->location, segment.version, ".json", draft->base.arena));
-}
-
-/* Whether the log is the reason, and not the storage or memory. */
-static bool is_of_log(status result)
-{
-    return result.code == STATUS_NOT_FOUND || status_class_of(result.code) == CLASS_INVALID;
 }
 
 static status state_text(const struct delta_draft *draft, struct str *out)
@@ -208,7 +275,9 @@ static status look_back(struct foreign_store *store, const struct delta_state *s
         store, delta_log_file(store->location, state->version, ".checkpoint.parquet", arena), diag,
         &has_checkpoint));
     look->is_behind = !has_checkpoint;
-    return OK;
+    return has_checkpoint && look->care == FORMAT_ANY_PRICE
+               ? delta_follow_is_replaced(store, state, arena, diag, &look->is_behind)
+               : OK;
 }
 
 static status is_behind(struct foreign_store *store, struct format_look *look, struct arena *arena,
@@ -336,7 +405,9 @@ static status import(struct foreign_store *store, const void *entry, struct aren
     TRY(delta_state_replay(store, &segment, arena, diag, &newest));
     TRY(delta_protocol_check(newest.protocol, false, diag));
     TRY(check_writers(&newest, draft.base.table.uuid, diag));
-    TRY(find_first_whole(&draft, &listing, &first));
+    first = listing.newest;
+    if (!store->will_rewrite)
+        TRY(find_first_whole(&draft, &listing, &first));
     for (;;) {
         status taken = take_history(&draft, &listing, first, now_ms, &failed);
         if (is_ok(taken))
