@@ -104,6 +104,7 @@ out:
 
 static status import(struct job *job)
 {
+    job->store->will_rewrite = job->plan.will_rewrite;
     return job->format->import(job->store, job->format == &hive_format ? &job->plan.hive : NULL,
                                job->work->arena, job->work->diag, &job->result.metadata_location);
 }

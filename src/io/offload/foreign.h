@@ -15,6 +15,7 @@ struct foreign_plan {
     struct str log_folder;        /* of the format; empty for a Hive table */
     struct hive_adoption hive;    /* to import */
     struct str metadata;          /* to follow, or to switch */
+    bool will_rewrite;            /* see struct foreign_store */
     bool adopts;                  /* after following */
     struct delta_request request; /* to switch; without `table` */
     struct str part;              /* the file of an import's part */

@@ -76,6 +76,7 @@ void foreign_code_plan(struct codec *codec, struct foreign_plan *plan)
     }
     codec_text(codec, &plan->metadata);
     CODEC_NUMBER(codec, plan->adopts);
+    CODEC_NUMBER(codec, plan->will_rewrite);
     code_request(codec, &plan->request);
     codec_text(codec, &plan->part);
 }

@@ -7,8 +7,9 @@
  *     more.
  * A2  A pattern ends in "/" and one wildcard, so it does not match a sibling folder whose name
  *     begins with the same letters. Only a read may name the folder without the "/", since a
- *     listing with that prefix would show the siblings' files. The name must also end in a UUID,
- *     or a user could read a file by creating a table at the file's path.
+ *     listing with that prefix would show the siblings' files. The name must also end in a UUID
+ *     or be known to name no file, or a user could read a file by creating a table at the file's
+ *     path.
  * A3  The text is ASCII without control characters: all other characters are \u-escaped or refused.
  *     So STS accepts the text, and all parsers read it in the same way.
  * A4  Each Allow names its resources. Only a policy for listings may lack a prefix.
@@ -220,8 +221,8 @@ status access_policy_write(const struct access_scope *scope, struct arena *arena
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
         return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");
-    /* Only a folder that ends in a UUID is named without "/", as others could be files (A2). */
-    write_statements(&buf, arena, scope, ends_in_uuid(scope->prefix));
+    /* Other folders are not named without "/", as they could be files (A2). */
+    write_statements(&buf, arena, scope, scope->is_no_file || ends_in_uuid(scope->prefix));
     if (buf.failed == STATUS_TOO_LARGE) /* Iceberg's clients do not need the name */
         write_statements(&buf, arena, scope, false);
     if (buf.failed == STATUS_TOO_LARGE)

@@ -23,6 +23,7 @@ struct access_scope {
     struct str kms_key; /* S3: the ARN of a key, or empty */
     enum access_privilege privilege;
     struct str source; /* S3: a second prefix that may be read, or empty */
+    bool is_no_file;   /* The store has said that no object has the prefix as its name. */
 };
 
 enum { ACCESS_POLICY_MAX = 2048 /* STS's limit, in characters */ };

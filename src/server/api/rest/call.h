@@ -73,6 +73,7 @@ struct api_call {
     struct proposal proposal;
     struct publisher_wait wait;
     enum { DOOR_CHECKS_NOTHING, DOOR_ASKS_STORE, DOOR_AWAITS_PUBLISHER } door_check;
+    bool door_goes_on; /* In place of an answer, the door has set another request. */
     struct event_wait news;
     size_t awaited; /* number of versions of response.await whose files exist */
     struct pool_job job;
@@ -173,6 +174,7 @@ struct table_place {
     struct catalog_warehouse warehouse;
     struct str location; /* canonical, inside the warehouse */
     bool is_shared;      /* files of other tables may be there: clients get no keys for it */
+    bool is_no_file;     /* as in struct access_scope */
     struct storage_profile profile; /* with its secrets */
 };
 /* credentials.c: checks response.table_location against the warehouse as it is now, and reads the

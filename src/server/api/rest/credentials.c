@@ -67,7 +67,7 @@ bool call__wants_access(const struct api_call *call)
 status call__open_table_place(struct api_call *call, struct table_place *out)
 {
     struct arena *arena = call->exchange->arena;
-    struct table_place place;
+    struct table_place place = {.is_no_file = false};
     struct kv_snapshot *own = NULL;
     if (call->snapshot == NULL)
         TRY(node_read(call->api->node, &call->diag, &own));
@@ -258,6 +258,7 @@ static status get_keys(struct api_call *call, const struct table_place *place,
                                        .storage_version = place->warehouse.storage_version,
                                        .location = place->location,
                                        .privilege = privilege_of(call, place),
+                                       .is_no_file = place->is_no_file,
                                        .is_brief = call->request.user.size > 0,
                                        .now_ms = env->ops->wall_ns(env) / 1000000};
     static const char *const names[] = {

@@ -16,6 +16,7 @@ struct work {
     struct api_call *call;
     struct catalog_warehouse warehouse;
     struct catalog_delta_step *step;
+    bool maps_columns; /* The step changes the mode of column mapping, and so reads all footers. */
     const struct call_import *import;
     struct arena arena;
     struct diag diag;
@@ -122,9 +123,9 @@ static status make_ready(struct work *work)
 
     /* An engine's or a worker's ordinary commit must never wait for a worker. */
     if (call->request.op == CATALOG_TABLE_COMMIT && !call->delta.has_commit &&
-        request->from != request->to &&
-        (request->state.version < 0 || request->from == DELTA_BY_PATH ||
-         request->to == DELTA_BY_PATH))
+        (work->maps_columns || (request->from != request->to &&
+                                (request->state.version < 0 || request->from == DELTA_BY_PATH ||
+                                 request->to == DELTA_BY_PATH))))
         return switch_log(work);
     status opened =
         foreign_table_files_open(&work->files, call->api->env, work->location, &work->diag);
@@ -134,7 +135,7 @@ static status make_ready(struct work *work)
 
 static status prepare_step(struct api_call *call, struct catalog_delta_step *step)
 {
-    const struct work work = {.call = call, .step = step};
+    struct work work = {.call = call, .step = step};
     const struct json *metadata = NULL;
 
     if (call->delta.has_commit && step->table == 0)
@@ -143,6 +144,8 @@ static status prepare_step(struct api_call *call, struct catalog_delta_step *ste
     struct str location = json_text(metadata, "location");
     if (call->delta.has_commit)
         return run(work, location, make_ready, "Cannot take the Delta commit");
+    work.maps_columns = !str_eq(json_text(json_get(metadata, "properties"), DELTA_MAPPING),
+                                json_text(step->request.properties, DELTA_MAPPING));
     return run(work, location, make_ready,
                step->request.state.version < 0 ? "The table cannot have a Delta log"
                                                : "The table's Delta log cannot take the commit");
@@ -185,6 +188,7 @@ static status name_metadata(struct work *work)
         plan.hive = *work->import->entry;
     else
         plan.log_folder = str_from(work->import->format->log_folder);
+    plan.will_rewrite = json_bool_or(call->request.body, "will-rewrite", false);
     work->table = call->request.ident;
     work->table.name = json_text(call->request.body, "name");
     work->order.kind = JOBS_KIND_IMPORT;

@@ -105,15 +105,39 @@ static status answer_at_door(struct api_call *call)
                 "the commit was applied, but its answer could not be made");
 }
 
+static void start(struct api_call *call);
+
+static void leave_door(struct http_exchange *exchange)
+{
+    struct api_call *call = exchange->user;
+    if (!call->door_goes_on || !is_ok(call->result)) {
+        call__answer(exchange);
+        return;
+    }
+    kv_snapshot_close(call->snapshot);
+    call->snapshot = NULL;
+    call->door_goes_on = false;
+    call->sent = call->request.body;
+    call->response = (struct catalog_response){.http = 0};
+    call->awaited = 0;
+    call->wait.deadline_ns = call->news.deadline_ns = 0;
+    start(call);
+}
+
+static void leave_door_later(struct api_call *call)
+{
+    http_exchange_post(call->exchange, leave_door);
+}
+
 static void finish_at_door(struct api_call *call)
 {
     if (is_ok(call->result) && call->door->blocks) {
-        run_on_pool(call, JOB_WAITS_FOR_KEYS, answer_at_door, answer_later);
+        run_on_pool(call, JOB_WAITS_FOR_KEYS, answer_at_door, leave_door_later);
         return;
     }
     if (is_ok(call->result))
         call->result = answer_at_door(call);
-    call__answer(call->exchange);
+    leave_door(call->exchange);
 }
 
 static void finish(struct http_exchange *exchange)
@@ -140,7 +164,6 @@ static void finish_later(struct api_call *call)
 
 /* --- reads: on the loop thread, over a snapshot --- */
 
-static void start(struct api_call *call);
 static void start_read(struct api_call *call);
 
 static void read_again(struct http_exchange *exchange)
@@ -276,7 +299,8 @@ static void start_read(struct api_call *call)
 
 /* --- writes: evaluated on the leader's core thread --- */
 
-/* Imports do, and so do the commits that turn a Delta log on, adopt it or release it. */
+/* Imports do, and so do the commits that turn a Delta log on, adopt it, release it or map its
+ * columns. */
 static bool may_read_all_files(const struct api_call *call)
 {
     const struct json *update;
@@ -284,7 +308,8 @@ static bool may_read_all_files(const struct api_call *call)
          call->request.op == CATALOG_TABLE_COMMIT && json_next(&iter, NULL, &update);) {
         const struct json *properties = json_get(update, "updates");
         if (json_get(properties, DELTA_ENABLED) != NULL ||
-            json_get(properties, DELTA_WRITERS) != NULL)
+            json_get(properties, DELTA_WRITERS) != NULL ||
+            json_get(properties, DELTA_MAPPING) != NULL)
             return true;
     }
     struct str location = json_text(call->sent, "metadata-location");

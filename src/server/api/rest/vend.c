@@ -63,7 +63,7 @@ static struct str key_of(const struct vend_wanted *wanted, struct arena *arena)
 {
     return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%d/%.*s/%.*s\n%.*s",
                         wanted->warehouse_id, wanted->storage_version, (int)wanted->privilege,
-                        (int)wanted->is_brief, STR_ARG(wanted->warehouse),
+                        wanted->is_brief + 2 * wanted->is_no_file, STR_ARG(wanted->warehouse),
                         STR_ARG(wanted->location),
                         STR_ARG(wanted->source.size > 0 ? wanted->source : STR("")));
 }
@@ -196,6 +196,7 @@ static status assume(const struct vend_wanted *wanted, struct arena *arena, stru
                                        .bucket = root.bucket,
                                        .prefix = root.prefix,
                                        .kms_key = key,
+                                       .is_no_file = wanted->is_no_file,
                                        .privilege = wanted->privilege};
     TRY(access_policy_write(&scope, arena, diag, &policy));
     TRY(access_session_name(wanted->warehouse, arena, diag, &session));

@@ -24,6 +24,7 @@ struct vend_wanted {
     bool is_brief; /* they follow a grant, and must end soon after it */
     uint64_t now_ms;
     struct str source; /* a second location that may be read, or empty; only on S3 */
+    bool is_no_file;   /* as in struct access_scope */
 };
 
 struct vend;

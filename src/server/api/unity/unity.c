@@ -12,7 +12,7 @@
 #define TABLE SCHEMA "/tables/{table}"
 
 static status answer_config(struct api_call *call);
-static status answer_nothing(struct api_call *call);
+static unity_parse refuse_old_staging;
 
 static const struct route {
     const char *verb, *path;
@@ -23,44 +23,43 @@ static const struct route {
 } routes[] = {
     {"GET", TABLE, CATALOG_TABLE_LOAD, NULL, unity__table},
     {"POST", TABLE, CATALOG_TABLE_COMMIT, unity__parse_commit, unity__table},
-    {"HEAD", TABLE, CATALOG_TABLE_EXISTS, NULL, answer_nothing},
-    {"DELETE", TABLE, CATALOG_TABLE_DROP, unity__parse_drop, answer_nothing},
+    {"HEAD", TABLE, CATALOG_TABLE_EXISTS, NULL, unity__nothing},
+    {"DELETE", TABLE, CATALOG_TABLE_DROP, unity__parse_drop, unity__nothing},
     {"GET", TABLE "/credentials", CATALOG_TABLE_CREDENTIALS, unity__parse_credentials,
      unity__credentials, true},
-    {"POST", TABLE "/metrics", CATALOG_TABLE_EXISTS, NULL, answer_nothing},
-    {"POST", TABLE "/rename", CATALOG_TABLE_RENAME, unity__parse_rename, answer_nothing},
+    {"POST", TABLE "/metrics", CATALOG_TABLE_EXISTS, NULL, unity__nothing},
+    {"POST", TABLE "/rename", CATALOG_TABLE_RENAME, unity__parse_rename, unity__nothing},
     {"POST", SCHEMA "/staging-tables", CATALOG_TABLE_CREATE, unity__parse_staging, unity__staging,
      true},
     {"GET", "delta/v1/staging-tables/{id}/credentials", CATALOG_TABLE_CREATE,
      unity__parse_staged_credentials, unity__staged_credentials, true},
     {"POST", SCHEMA "/tables", CATALOG_TABLE_COMMIT, unity__parse_create, unity__table},
     {"GET", "delta/v1/config", CATALOG_CONFIG, NULL, answer_config},
-    {"GET", "delta/v1/temporary-path-credentials", CATALOG_CONFIG, NULL, unity__no_credentials},
+    {"GET", "delta/v1/temporary-path-credentials", CATALOG_CONFIG, NULL, unity__path_credentials,
+     true},
     {"GET", "catalogs", CATALOG_CONFIG, NULL, unity__catalogs},
     {"GET", "catalogs/{catalog}", CATALOG_CONFIG, NULL, unity__catalog},
     {"GET", "schemas", CATALOG_NAMESPACE_LIST, unity__parse_list, unity__schemas, true},
     {"POST", "schemas", CATALOG_NAMESPACE_CREATE, unity__parse_schema, unity__schema},
     {"GET", "schemas/{catalog.schema}", CATALOG_NAMESPACE_LOAD, NULL, unity__schema},
-    {"DELETE", "schemas/{catalog.schema}", CATALOG_NAMESPACE_DROP, NULL, answer_nothing},
+    {"DELETE", "schemas/{catalog.schema}", CATALOG_NAMESPACE_DROP, unity__parse_schema_drop,
+     unity__nothing},
+    {"POST", "staging-tables", CATALOG_CONFIG, refuse_old_staging, unity__nothing},
     {"GET", "tables", CATALOG_TABLE_LIST, unity__parse_list, unity__tables, true},
     {"POST", "tables", CATALOG_TABLE_REGISTER, unity__parse_external, unity__table},
     {"GET", "tables/{catalog.schema.table}", CATALOG_TABLE_LOAD, NULL, unity__table},
     {"DELETE", "tables/{catalog.schema.table}", CATALOG_TABLE_DROP, unity__parse_drop,
-     answer_nothing},
+     unity__nothing},
     {"POST", "temporary-table-credentials", CATALOG_TABLE_CREDENTIALS, unity__parse_credentials,
      unity__credentials, true},
-    {"POST", "temporary-path-credentials", CATALOG_CONFIG, NULL, unity__no_credentials}};
+    {"POST", "temporary-path-credentials", CATALOG_CONFIG, NULL, unity__path_credentials, true}};
 
 /* --- answers of their own --- */
 
-static status answer_nothing(struct api_call *call)
+static status refuse_old_staging(struct unity_call *self)
 {
-    struct unity_call *self = unity_of(call);
-
-    if (self->is_delta_api)
-        return OK;
-    jw_raw(unity__begin(self), STR("{}"));
-    return unity__answer(self);
+    return FAIL(&self->call.diag, NOT_FOUND,
+                "tarn creates managed tables only by /delta/v1. Use delta-spark 4.3 or later");
 }
 
 static status answer_config(struct api_call *call)
@@ -106,8 +105,9 @@ static struct error_name error_of(const struct api_call *call, int http)
         return (struct error_name){409, "AlreadyExistsException", "ALREADY_EXISTS"};
     case STATUS_COMMIT_FAILED:
         return (struct error_name){409,
-                                   call->delta.is_other_table ? "UpdateRequirementConflictException"
-                                                              : "CommitVersionConflictException",
+                                   call->delta.misses_requirement
+                                       ? "UpdateRequirementConflictException"
+                                       : "CommitVersionConflictException",
                                    "ABORTED"};
     case STATUS_UNPROCESSABLE:
         return (struct error_name){400, "UnsupportedTableFormatException", "FAILED_PRECONDITION"};
@@ -139,6 +139,9 @@ static struct str write_error(struct api_call *call, int *in_http)
                               : diag_message(&call->diag, call->result.code);
     struct json_writer *w = unity__begin(self);
 
+    /* Spark would repeat its commit for twelve minutes. */
+    if (name.http == 403 && call->delta.has_commit && unity__is_from(self, "Spark"))
+        name.http = 400;
     *in_http = name.http;
     if (self->is_delta_api)
         return http_error_body(call->exchange->arena, name.http, name.type, message);
@@ -146,6 +149,9 @@ static struct str write_error(struct api_call *call, int *in_http)
     jw_put_str(
         w, "error_code",
         str_from(self->table_id.size > 0 && name.http == 404 ? "TABLE_NOT_FOUND" : name.code));
+    /* Spark's connector searches the whole body for this word. */
+    if (call->result.code == STATUS_ALREADY_EXISTS && call->request.op == CATALOG_NAMESPACE_CREATE)
+        jw_put_raw(w, "details", STR("[{\"reason\":\"SCHEMA_ALREADY_EXISTS\"}]"));
     jw_put_str(w, "message", str_from(message));
     jw_end(w);
     return self->text.failed == STATUS_OK ? buf_view(&self->text) : STR("");

@@ -66,3 +66,19 @@ status unity__names_of_body(struct unity_call *self, const char *schema, const c
                ? OK
                : json_need_str(self->sent, table, "the request", diag, &request->ident.name);
 }
+
+status unity__nothing(struct api_call *call)
+{
+    struct unity_call *self = unity_of(call);
+
+    if (self->is_delta_api)
+        return OK;
+    jw_raw(unity__begin(self), STR("{}"));
+    return unity__answer(self);
+}
+
+bool unity__is_from(const struct unity_call *self, const char *program)
+{
+    struct str agent = http_header_get(self->call.exchange, "user-agent");
+    return agent.size > 0 && memmem(agent.data, agent.size, program, strlen(program)) != NULL;
+}

@@ -17,8 +17,10 @@ struct unity_call {
     struct str schema; /* the one level of the request's namespace */
     const struct json *sent;
     struct str table_id;
-    struct staging staged; /* the table that it stages, or whose keys it wants */
-    bool only_reads;       /* the credentials that it asks for */
+    struct staging staged;   /* the table that it stages, or whose keys it wants */
+    bool only_reads;         /* the credentials that it asks for */
+    bool is_for_path;        /* They are for the folder of a new external table. */
+    struct json_iter doomed; /* the tables of a schema that are still to be dropped */
     struct published_delta newest;
 
     struct buf text; /* of the answer */
@@ -44,6 +46,9 @@ status unity__names_of_body(struct unity_call *self, const char *schema, const c
 struct json_writer *unity__begin(struct unity_call *self);
 status unity__send(struct unity_call *self);
 status unity__answer(struct unity_call *self);
+/* Whether the User-Agent header has this word. */
+bool unity__is_from(const struct unity_call *self, const char *program);
+unity_answer unity__nothing;
 struct catalog_context unity__context(struct unity_call *self);
 
 /* --- unity_names.c: catalogs, schemas and lists --- */
@@ -55,6 +60,13 @@ unity_answer unity__catalogs, unity__catalog, unity__schemas, unity__schema, uni
 
 unity_parse unity__parse_staging, unity__parse_staged_credentials, unity__parse_create,
     unity__parse_external, unity__parse_commit, unity__parse_rename, unity__parse_drop;
+
+/* Makes the request one that stages self->staged. */
+status unity__stage(struct unity_call *self);
+
+/* --- unity_cascade.c: a schema with its tables --- */
+
+unity_parse unity__parse_schema_drop;
 
 /* --- unity_table.c: a table in the two forms --- */
 
@@ -69,4 +81,4 @@ unity_answer unity__find_newest, unity__check_newest;
 /* --- unity_credentials.c --- */
 
 unity_parse unity__parse_credentials;
-unity_answer unity__credentials, unity__staging, unity__staged_credentials, unity__no_credentials;
+unity_answer unity__credentials, unity__staging, unity__staged_credentials, unity__path_credentials;

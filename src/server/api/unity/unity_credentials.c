@@ -12,6 +12,22 @@ struct keys {
     enum storage_kind kind; /* STORAGE_FILE: there are none */
 };
 
+/* Hadoop reads the folder's own name before it creates a table. Keys must not open a file so. */
+static status need_no_file(struct api_call *call, struct table_place *place)
+{
+    struct object_store *store = NULL;
+    uint64_t bytes = 0;
+    TRY(stores_get(call->api->stores, &place->warehouse, &call->diag, &store));
+    status found = store->ops->size(store, place->location, &call->diag, &bytes);
+    if (found.code != STATUS_NOT_FOUND)
+        return is_ok(found) ? FAIL(&call->diag, ILLEGAL_ARGUMENT,
+                                   "The location is a file, and a table needs a folder")
+                            : found;
+    diag_reset(&call->diag);
+    place->is_no_file = true;
+    return OK;
+}
+
 static status get_keys(struct unity_call *self, struct keys *out)
 {
     struct api_call *call = &self->call;
@@ -21,6 +37,8 @@ static status get_keys(struct unity_call *self, struct keys *out)
     if (self->only_reads)
         call->access.on_table &= PRIVILEGE_READ | PRIVILEGE_DESCRIBE;
     TRY(call__open_table_place(call, &place));
+    if (self->is_for_path && place.profile.kind == STORAGE_S3 && !place.is_shared)
+        TRY(need_no_file(call, &place));
     if ((call->access.on_table & PRIVILEGE_READ) != 0)
         TRY(call__table_keys(call, &place, &out->keys, &gives));
     out->kind = gives ? place.profile.kind : STORAGE_FILE;
@@ -130,14 +148,66 @@ status unity__credentials(struct api_call *call)
     return answer(unity_of(call), call->response.table_location, &keys);
 }
 
-/* Keys are only given for a table. Spark asks before it writes an external one. */
-status unity__no_credentials(struct api_call *call)
+/* The request names no schema, so any will do in which the caller may register a table. */
+static status choose_schema(struct unity_call *self, const struct catalog_warehouse *warehouse)
+{
+    struct api_call *call = &self->call;
+    struct catalog_context context = unity__context(self);
+    struct catalog_request list = {.op = CATALOG_NAMESPACE_LIST, .warehouse = warehouse->name};
+    const struct access_object whole = access_warehouse_of(warehouse);
+    const uint32_t needed = PRIVILEGE_CREATE | PRIVILEGE_LOCATE;
+    struct catalog_response listed = {.http = 0};
+    struct access_context access;
+    const struct json *page, *levels;
+    TRY(checking_begin(&call->api->checking, call->exchange, call->snapshot, RULE_CONFIG,
+                       &call->diag, &access));
+    TRY(catalog_read(&context, &list, &listed));
+    TRY(json_parse_document(context.arena, listed.json, &call->diag, &page));
+    TRY(TEXT_COPY(context.arena, call->request.warehouse, warehouse->name, &call->diag));
+    call->request.ident.level_count = 1;
+    for (struct json_iter iter = json_iter(json_get(page, "namespaces"));
+         json_next(&iter, NULL, &levels);) {
+        struct access_held held = {needed};
+        struct access_object schema;
+        (void)json_as_str(json_at(levels, 0), &self->schema);
+        if (access.is_enforced) {
+            TRY(access_find(&access, &whole, ACCESS_NAMESPACE, &call->request.ident, &schema));
+            TRY(access_held(&access, &schema, &held));
+        }
+        if ((held.privileges & needed) == needed)
+            return OK;
+    }
+    return FAIL(&call->diag, DENIED,
+                "An external table needs a schema with the privilege create, and the privilege "
+                "locate on its warehouse");
+}
+
+/* Spark asks before it writes an external table. The request goes on as one that stages a table in
+ * that folder, so the rules for locations hold. Other requests get no keys. */
+status unity__path_credentials(struct api_call *call)
 {
     struct unity_call *self = unity_of(call);
-    struct str location = json_text(self->sent, "url");
-
+    struct str location = json_text(self->sent, "url"), place;
+    struct catalog_warehouse *all = NULL;
+    size_t count = 0;
     if (self->is_delta_api)
         TRY(unity__parameter(self, "location", &location));
+    if (str_is(json_text(self->sent, "operation"), "PATH_CREATE_TABLE"))
+        TRY(catalog_warehouse_list(&call->snapshot->reader, call->exchange->arena, &call->diag,
+                                   &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (str_starts(all[i].location, STR("file:")) ||
+            !is_ok(
+                catalog_location_check(call->exchange->arena, &all[i], location, "", NULL, &place)))
+            continue;
+        TRY(choose_schema(self, &all[i]));
+        self->staged = (struct staging){.name = STR("tarn_external_table"), .location = place};
+        self->is_for_path = true;
+        self->door.answer = unity__credentials;
+        call->request.op = CATALOG_TABLE_CREATE;
+        call->door_goes_on = true;
+        return unity__stage(self);
+    }
     call->access.on_table = PRIVILEGE_APPEND;
     return answer(self, location, &(struct keys){.kind = STORAGE_FILE});
 }

@@ -1,8 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * unity_newest.c - keeps Delta's readers from an older version of a table (../published.h).
+ * unity_newest.c - keeps Delta's readers from an older version of a table (../published.h), and
+ * DuckDB from a table that it misreads.
  */
 #include "server/api/unity/unity_call.h"
+#include "table/delta/columns.h"
+
+static bool has_physical_names(const struct foreign_column *parent)
+{
+    for (size_t i = 0; i < parent->child_count; i++)
+        if (!str_eq(parent->children[i].name, parent->children[i].physical) ||
+            has_physical_names(&parent->children[i]))
+            return true;
+    return false;
+}
+
+/* DuckDB 1.5 ignores field ids, and finds no partition values under column mapping. In both
+ * cases it shows NULL without an error. */
+static status check_duckdb(struct api_call *call, struct catalog_context *context)
+{
+    struct foreign_columns columns;
+    struct catalog_delta_log log;
+    TRY(catalog_delta_get(context, call->response.warehouse, call->response.object_id, &log));
+    if (json_get(delta_configuration(&log.state), DELTA_MAPPING) == NULL)
+        return OK;
+    TRY(delta_columns_parse(&log.state, context->arena, context->diag, &columns));
+    bool misreads = delta_is_on(&log.state, DELTA_NEEDS_IDS) ||
+                    (columns.partition_count > 0 && has_physical_names(&columns.root));
+    return !misreads ? OK
+                     : FAIL(context->diag, UNPROCESSABLE,
+                            "DuckDB's Delta reader would show NULL in mapped columns of this "
+                            "table. Attach the warehouse as Iceberg: tarn connect duckdb");
+}
 
 status unity__find_newest(struct api_call *call)
 {
@@ -10,6 +39,8 @@ status unity__find_newest(struct api_call *call)
     struct catalog_context context = unity__context(self);
     struct published_delta *newest = &self->newest;
 
+    if (unity__is_from(self, "duckdb"))
+        TRY(check_duckdb(call, &context));
     TRY(published_find_delta(&context, call->response.warehouse, call->response.object_id, newest));
     /* The readers of a shared table get its unwritten commits in the answer. */
     if (newest->file.size > 0 && !(newest->is_shared && newest->is_in_outbox))

@@ -16,7 +16,7 @@
     "\"fields\":[{\"id\":1,\"name\":\"c\",\"type\":\"int\",\"required\":false}]}"
 
 /* Staging only chooses the uuid and the location. */
-static status stage(struct unity_call *self)
+status unity__stage(struct unity_call *self)
 {
     struct json_writer *w = unity__begin(self);
 
@@ -32,7 +32,7 @@ static status stage(struct unity_call *self)
 status unity__parse_staging(struct unity_call *self)
 {
     TRY(json_need_str(self->sent, "name", "the request", &self->call.diag, &self->staged.name));
-    return stage(self);
+    return unity__stage(self);
 }
 
 /* The table is staged again in the same place. So the caller gets keys only if it may still create
@@ -51,7 +51,7 @@ status unity__parse_staged_credentials(struct unity_call *self)
     call->request.ident.level_count = 1;
     self->schema = self->staged.schema;
     call->delta.uuid = self->staged.id;
-    return stage(self);
+    return unity__stage(self);
 }
 
 static status register_folder(struct unity_call *self, struct str folder)
@@ -131,7 +131,9 @@ static status take_commit(struct unity_call *self, const struct json *commit)
         struct str type = json_text(one, "type");
         if (str_is(type, "assert-table-uuid"))
             delta->uuid = json_text(one, "uuid");
-        else if (!str_is(type, "assert-etag")) /* the version says more */
+        else if (str_is(type, "assert-etag"))
+            delta->etag = json_text(one, "etag");
+        else
             return FAIL(diag, INVALID, "unknown requirement \"%.*s\"", STR_ARG(str_cut(type, 100)));
     }
     return delta->uuid.size > 0

@@ -117,11 +117,10 @@ static status write_loaded(struct unity_call *self, const struct catalog_delta_l
     const struct json *metadata = log->state.metadata, *schema;
     const struct json *partitions = json_get(metadata, "partitionColumns");
     struct json_writer *w = &self->w;
-    struct str etag = arena_printf(self->call.exchange->arena, "%" PRId64, log->state.version);
+    struct str etag;
 
     TRY(schema_of(log, self->call.exchange->arena, &self->call.diag, &schema));
-    if (etag.data == NULL)
-        return NO_MEMORY(&self->call.diag);
+    TRY(delta_state_etag(&log->state, self->call.exchange->arena, &self->call.diag, &etag));
     jw_object(w);
     jw_put_object(w, "metadata");
     jw_put_str(w, "etag", etag);
@@ -130,6 +129,10 @@ static status write_loaded(struct unity_call *self, const struct catalog_delta_l
     jw_put_str(w, "location", log->location);
     jw_put_i64(w, "created-time", json_i64_or(metadata, "createdTime", 0));
     jw_put_i64(w, "updated-time", log->updated_ms);
+    /* The state does not say which version has last changed the definition, so these are upper
+     * bounds. */
+    jw_put_i64(w, "last-commit-version", log->state.version);
+    jw_put_i64(w, "last-commit-timestamp-ms", log->state.timestamp_ms);
     jw_put_raw(w, "columns", STR(" "));
     write_type(schema, &self->text);
     if (json_is(partitions, JSON_ARRAY))
@@ -182,7 +185,7 @@ static void write_type_name(struct json_writer *w, const struct json *type, stru
 
     (void)json_as_str(type, &name);
     (void)str_split(&name, '(', &word);
-    word = str_is(word, "integer") ? STR("int") : word;
+    word = str_is(word, "integer") ? STR("int") : str_is(word, "void") ? STR("null") : word;
     buf_clear(text);
     for (size_t i = 0; i < word.size; i++)
         buf_byte(text, word.data[i] >= 'a' ? (char)(word.data[i] - 'a' + 'A') : word.data[i]);

@@ -41,13 +41,14 @@ struct catalog_delta {
     /* A Delta client asks to ratify this version. The caller makes the request's body from it. */
     bool has_commit;
     struct delta_staged commit;
-    bool is_other_table; /* why it has failed: the table has another uuid */
+    struct str etag;         /* that the client expects; may be empty */
+    bool misses_requirement; /* why it has failed: the table has another uuid or etag */
 };
 
 /* --- between evaluations --- */
 
 struct catalog_delta_job {
-    const struct catalog_delta *work;
+    struct catalog_delta *work;
     struct catalog_delta_step *step;
     struct foreign_store *store; /* of the step's table */
     struct arena *scratch;
