@@ -23,11 +23,17 @@ enum word {
     IF_FILES,
     IF_TOKEN,
     IF_OPEN,
+    HADOOP_AWS,
+    IF_S3,
+    S3_ENDPOINT,
+    S3_REGION,
+    IF_PATH_STYLE,
     WORDS
 };
-static const char *const words[WORDS] = {"@URI@",      "@WAREHOUSE@", "@THRIFT@", "@CA@",
-                                         "@CERT@",     "@KEY@",       "@IF_CA@",  "@IF_CERT@",
-                                         "@IF_FILES@", "@IF_TOKEN@",  "@IF_OPEN@"};
+static const char *const words[WORDS] = {
+    "@URI@",   "@WAREHOUSE@",   "@THRIFT@",    "@CA@",           "@CERT@",    "@KEY@",
+    "@IF_CA@", "@IF_CERT@",     "@IF_FILES@",  "@IF_TOKEN@",     "@IF_OPEN@", "@HADOOP_AWS@",
+    "@IF_S3@", "@S3_ENDPOINT@", "@S3_REGION@", "@IF_PATH_STYLE@"};
 
 /* Java reads no PEM files. The trust store begins as a copy of Java's own, because the engine also
  * uses it for object stores. `c` begins a comment. */
@@ -199,7 +205,12 @@ static const struct engine engines[] = {
      "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`.\n"
      "spark-sql \\\n"
      "  --packages io.delta:delta-spark_4.1_2.13:4.4.1,"
-     "io.unitycatalog:unitycatalog-spark_4.1_2.13:0.6.0 \\\n"
+     "io.unitycatalog:unitycatalog-spark_4.1_2.13:0.6.0@HADOOP_AWS@ \\\n"
+     "@IF_S3@  --conf spark.hadoop.fs.s3.impl=org.apache.hadoop.fs.s3a.S3AFileSystem \\\n"
+     "  --conf spark.hadoop.fs.s3a.endpoint=@S3_ENDPOINT@ \\\n"
+     "  --conf spark.hadoop.fs.s3a.endpoint.region=@S3_REGION@ \\\n"
+     "@IF_PATH_STYLE@  --conf spark.hadoop.fs.s3a.path.style.access=true \\\n"
+     "  --conf spark.sql.sources.default=delta \\\n"
      "  --conf spark.sql.extensions=io.delta.sql.DeltaSparkSessionExtension \\\n"
      "  --conf spark.sql.catalog.spark_catalog=org.apache.spark.sql.delta.catalog.DeltaCatalog \\\n"
      "  --conf spark.sql.catalog.@WAREHOUSE@=io.unitycatalog.spark.UCSingleCatalog \\\n"
@@ -384,6 +395,38 @@ static const char *thrift_address(struct cli *cli, struct str uri)
         .data;
 }
 
+/* NULL: the setting is missing, or a shell would not take it as it is. */
+static const char *setting_of(struct cli *cli, const struct json *storage, const char *name)
+{
+    const char *text = arena_copy(cli->arena, json_text(storage, name)).data;
+    return text != NULL && is_plain(text) && strpbrk(text, ";&|<>()") == NULL ? text : NULL;
+}
+
+/* Unity Catalog's API gives out keys, but not the address of the store. */
+static void add_store(struct cli *cli, const char *values[WORDS])
+{
+    struct str path = arena_printf(cli->arena, "/warehouse/%s", values[WAREHOUSE]);
+    struct remote remote = {.http = NULL};
+    struct remote_reply reply = {.json = NULL};
+    struct remote_options options;
+    if (is_ok(client_options(cli, NULL, &options)) &&
+        is_ok(remote_connect(options.uri, options.tls, NULL, &remote)) &&
+        is_ok(remote_authorize(&remote, cli->arena, &options, NULL))) {
+        remote.management = remote_api(cli->arena, remote.uri, "management");
+        (void)is_ok(remote_manage(&remote, "GET", path, STR(""), cli->arena, NULL, &reply));
+    }
+    remote_close(&remote);
+    const struct json *storage = json_get(reply.json, "storage");
+    values[HADOOP_AWS] = "";
+    if (!str_starts(json_text(reply.json, "location"), STR("s3")))
+        return;
+    values[HADOOP_AWS] = ",org.apache.hadoop:hadoop-aws:3.4.2";
+    values[IF_S3] = "";
+    values[S3_ENDPOINT] = setting_of(cli, storage, "endpoint");
+    values[S3_REGION] = setting_of(cli, storage, "region");
+    values[IF_PATH_STYLE] = json_bool_or(storage, "path-style", false) ? "" : NULL;
+}
+
 int cli_connect(struct cli *cli)
 {
     const char *uri = client_uri(cli);
@@ -410,6 +453,8 @@ int cli_connect(struct cli *cli)
             continue;
         if (strstr(engines[i].text, words[THRIFT]) != NULL)
             values[THRIFT] = thrift_address(cli, str_from(uri));
+        if (strstr(engines[i].text, words[HADOOP_AWS]) != NULL)
+            add_store(cli, values);
         if (cli->format == CLI_JSON)
             print_as_json(cli, &engines[i], values);
         else

@@ -4,7 +4,6 @@
  */
 #include "base/timefmt.h"
 #include "cli/args.h"
-#include "cli/import/import.h"
 #include "cli/long_request.h"
 #include "cli/verb.h"
 
@@ -406,51 +405,6 @@ int cli_table_rename(struct cli *cli)
 int cli_table_drop(struct cli *cli)
 {
     return verb_drop(cli, "tables", "table");
-}
-
-/* Checks everything but the file, which only the server can reach. */
-static int look_before_register(struct client *client, const struct name *name)
-{
-    struct cli *cli = client->cli;
-    struct name parent = *name;
-    parent.count--;
-    int exit_code = verb_look(client, &parent, NULL);
-    if (exit_code == CLI_OK && !args_has(cli->args, "overwrite"))
-        exit_code = verb_look_free(client, name, "tables");
-    if (exit_code == CLI_OK)
-        fputs("note: only the server can check that the file exists and can be read\n", cli->err);
-    return exit_code;
-}
-
-int cli_table_register(struct cli *cli)
-{
-    struct client client;
-    struct name name;
-    struct buf body;
-    struct json_writer w;
-    int exit_code = verb_begin(cli, true, &name, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    buf_init(&body, cli->arena, SIZE_MAX);
-    json_writer_init(&w, &body);
-    jw_object(&w);
-    jw_put_str(&w, "name", name.levels[name.count - 1]);
-    jw_put_cstr(&w, "metadata-location", cli->args->words[1]);
-    jw_put_bool(&w, "overwrite", args_has(cli->args, "overwrite"));
-    jw_end(&w);
-    struct str path = arena_printf(cli->arena, "%.*s/register",
-                                   STR_ARG(client_namespace_path(&client, &name, name.count - 1)));
-    if (import_is_of_log(str_from(cli->args->words[1])))
-        remote_wait_long(&client.remote);
-    struct long_request *progress = long_request_begin(cli, &client.remote, &name);
-    if (cli->dry_run)
-        exit_code = look_before_register(&client, &name);
-    if (exit_code == CLI_OK)
-        exit_code =
-            verb_send(&client, "POST", path, buf_view(&body), &name, NULL, "registered table");
-    long_request_end(progress);
-    client_close(&client);
-    return exit_code;
 }
 
 int cli_table_drop_ref(struct cli *cli)
