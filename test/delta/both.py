@@ -2,6 +2,7 @@
 """A lake with the clients of both formats."""
 
 import atexit
+import contextlib
 import functools
 import json
 import os
@@ -16,11 +17,12 @@ import minio
 import pyarrow as pa
 import runner
 from checksum import lines
-from lake import Lake
+from lake import Lake, refused
 from waiting import until
 from world import World
 
 UNITY = "/api/2.1/unity-catalog"
+DUCKDB_REFUSAL = "Attach the warehouse as Iceberg"
 ON = {"delta-log.enabled": "true"}
 SHARED = {**ON, "delta-log.writers": "catalog"}
 
@@ -95,6 +97,25 @@ class Formats(Lake):
             storage_options={"unity_workspace_url": self.uri, "unity_allow_http_url": "true",
                              "unity_access_token": self.token or "none", **address})
 
+    def by_path(self, name, table, settings=None, **options):
+        """Has deltalake write a table that tarn does not know yet; its folder."""
+        write_at(folder := f"{self.root}/theirs/{name}", table, configuration=settings, **options)
+        return folder
+
+    def register(self, name, *flags, **options):
+        return self.tarn("table", "register", f"ns.{name}",
+                         files.url(f"{self.root}/theirs/{name}/_delta_log"), *flags, **options)
+
+    def adopt(self, name):
+        self.register(name)
+        self.tarn("table", "adopt", f"ns.{name}")
+        return self.table(name)
+
+    def newest(self, name, kind):
+        """The actions of this kind in the newest version."""
+        found = map(json.loads, files.read(self.newest_commit(name)).splitlines())
+        return [each[kind] for each in found if kind in each]
+
     def as_delta(self, name, version=None):
         return query(self.delta(name, version))
 
@@ -110,12 +131,14 @@ class Formats(Lake):
                                "(TYPE unity_catalog, DEFAULT_SCHEMA 'ns')")
             return connection.execute(text).to_arrow_table()
 
-    def agree(self, name):
+    def agree(self, name, duckdb_is_refused=False):
         """Two readers of each format have the same rows; these."""
         found = self.as_iceberg(name)
-        for reader, other in (("deltalake", self.as_delta(name)),
-                              ("DuckDB", self.delta_sql(f'FROM unity.ns."{name}"')),
-                              ("Iceberg in DuckDB", self.sql(f'FROM lake.ns."{name}"'))):
+        others = {"deltalake": self.as_delta(name),
+                  "Iceberg in DuckDB": self.sql(f'FROM lake.ns."{name}"')}
+        with refused(DUCKDB_REFUSAL) if duckdb_is_refused else contextlib.nullcontext():
+            others["DuckDB"] = self.delta_sql(f'FROM unity.ns."{name}"')
+        for reader, other in others.items():
             assert lines(other) == lines(found), f"{reader}: {lines(other)}, not {lines(found)}"
         return found
 
@@ -161,6 +184,23 @@ def actions(folder, version):
 
 def write_log(location, *actions):
     files.write(location, "".join(json.dumps(each) + "\n" for each in actions))
+
+
+def redefine(folder, settings=None, writers=(), readers=(), **metadata_of):
+    """Gives version 0 features and column metadata that deltalake cannot set."""
+    first = actions(folder, 0)
+    for action in first:
+        if "protocol" in action and (writers or readers):
+            action["protocol"] = {"minReaderVersion": 3, "minWriterVersion": 7,
+                                  "readerFeatures": [*readers],
+                                  "writerFeatures": [*readers, *writers]}
+        if table := action.get("metaData"):
+            schema = json.loads(table["schemaString"])
+            for field in schema["fields"]:
+                field["metadata"] |= metadata_of.get(field["name"], {})
+            table["schemaString"] = json.dumps(schema)
+            table["configuration"] |= settings or {}
+    write_log(f"{folder}/_delta_log/{0:020}.json", *first)
 
 
 def start(*flags, **options):

@@ -15,7 +15,8 @@ import time
 
 import pyarrow as pa
 import runner
-from both import SHARED, ids, start
+from both import SHARED, ids, shared, start
+from drawn import Drawn
 from session import Spark
 from waiting import until
 
@@ -127,6 +128,12 @@ def test_python_and_duckdb():
     with start("--worker", "off", is_cluster=True) as lake:
         history = History(lake)
         return history.run(history.lake, writers_of(history.lake))
+
+
+def test_random_features():
+    """The first tables of seed 1 have each feature at least once."""
+    seeds = range(SEED, SEED + (30 if runner.ALL else 4))
+    return f"{sum(Drawn(shared(), seed).run(12) for seed in seeds)} versions"
 
 
 @contextlib.contextmanager

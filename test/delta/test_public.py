@@ -13,7 +13,6 @@ import files
 import runner
 from checksum import checksum, lines
 from both import start
-from test_followed import bring_in
 
 with open(os.path.join(os.path.dirname(__file__), "public_exceptions.toml"), "rb") as _file:
     EXCEPTIONS = tomllib.load(_file)
@@ -26,7 +25,8 @@ def trouble_with(lake, source):
         expected = json.load(file)["sha256"]
     files.copy_all(source, f"{lake.root}/{name}/ns/{name}")
     try:
-        bring_in(lake, name)
+        lake.tarn("table", "register", f"ns.{name}", "--rewrite-files", "--yes",
+                  files.url(f"{lake.root}/{name}/ns/{name}/_delta_log"))
     except AssertionError as refusal:
         return {"import": str(refusal)}
 

@@ -6,6 +6,7 @@ import glob
 import os
 import pathlib
 import re
+import subprocess
 import sys
 
 import jvm
@@ -32,13 +33,21 @@ METASTORE = {
     "spark.sql.catalog.hms.type": "hive", "spark.sql.catalog.hms.cache-enabled": "false"}
 
 
-def _hadoop_on_s3():
+def _hadoop_on_s3(lake):
     """The address alone. Only a session of the Metastore's API gets keys of its own."""
-    return {f"spark.hadoop.fs.{name}": value for name, value in {
-        "s3.impl": "org.apache.hadoop.fs.s3a.S3AFileSystem", "s3a.endpoint": minio.server().uri,
-        "s3a.endpoint.region": minio.REGION, "s3a.path.style.access": "true",
-        "s3a.retry.limit": "1", "s3a.aws.credentials.provider":
-            "org.apache.hadoop.fs.s3a.SimpleAWSCredentialsProvider"}.items()}
+    printed = dict(re.findall(r"--conf (spark\.hadoop\S*?)=(\S+)",
+                              lake.tarn("connect", "spark-delta")))
+    assert printed["spark.hadoop.fs.s3a.endpoint"] == minio.server().uri
+    return printed | {"spark.hadoop.fs.s3a.retry.limit": "1",
+                      "spark.hadoop.fs.s3a.aws.credentials.provider":
+                          "org.apache.hadoop.fs.s3a.SimpleAWSCredentialsProvider"}
+
+
+def _stand_in(jars, folder):
+    subprocess.run(["javac", "-proc:none", "-d", f"{folder}/connector", "-cp",
+                    ":".join([f"{ENGINES}/spark/python/pyspark/jars/*", *jars]),
+                    pathlib.Path(__file__).with_name("UCSingleCatalog.java")], check=True)
+    return f"{folder}/connector"
 
 
 @functools.cache
@@ -53,11 +62,12 @@ def _started(lake):
     from pyspark.sql import SparkSession
     jars = [each for name in ("spark/jars", "spark_s3a", "spark_delta")
             for each in glob.glob(f"{ENGINES}/{name}/*")]
+    jars.insert(0, os.environ.get("TARN_UNITY_CONNECTOR") or _stand_in(jars, folder))
     settings = {**QUICK, **FORMATS, "spark.driver.extraClassPath": ":".join(jars),
                 "spark.local.dir": folder, "spark.hadoop.hadoop.tmp.dir": folder,
                 "spark.hadoop.hive.exec.scratchdir": folder, "spark.sql.warehouse.dir": lake.root}
     if lake.world.is_production:
-        settings |= _hadoop_on_s3()
+        settings |= _hadoop_on_s3(lake)
     if lake.hive_port:
         pathlib.Path(folder, "hive-site.xml").write_text(re.sub(
             r"thrift://[\w.:]*", f"thrift://127.0.0.1:{lake.hive_port}",

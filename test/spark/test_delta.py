@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """What only Spark does: it creates tables, and has vectors, column mapping and row ids."""
 
+import both
+import files
 import runner
 from both import SHARED, ids, rows, shared
 from checksum import lines
+from drawn import Drawn
 from lake import refused
 from session import Spark
+from waiting import until
 
 
 def agree(lake, spark, name):
@@ -129,3 +133,54 @@ def test_lists_with_column_mapping_need_a_compaction():
     spark.sql(insert)
     lake.rewrite("lists")
     assert agree(lake, spark, "lists")["items"].to_pylist() == [[1, 2]]
+
+
+def test_spark_writes_lists_with_ids_when_asked():
+    lake = shared()
+    spark = Spark(lake)
+    spark.sql("CREATE TABLE lake.ns.compat (id BIGINT, code VARCHAR(3), items ARRAY<INT>) "
+              "USING delta TBLPROPERTIES (delta.columnMapping.mode = 'name')")
+    lake.set("compat", {"delta.enableDeletionVectors": "false",
+                        "delta.enableIcebergCompatV2": "true"})
+    spark.sql("INSERT INTO lake.ns.compat VALUES (1, 'a', array(1))")
+    spark.sql("ALTER TABLE ice.ns.compat RENAME COLUMN code TO `short code`")
+    spark.sql("INSERT INTO ice.ns.compat VALUES (2, 'b', array(2))")
+    spark.sql("ALTER TABLE lake.ns.compat ADD COLUMN tags MAP<STRING, INT>")
+    spark.sql("UPDATE lake.ns.compat SET tags = map('k', 1) WHERE `short code` = 'b'")
+    assert lines(agree(lake, spark, "compat")) == [
+        b'[1,[1],"a",null]\n', b'[2,[2],"b",[["k",1]]]\n']
+
+
+def test_external_tables_and_schemas():
+    lake = shared()
+    spark = Spark(lake)
+    folder = files.url(f"{lake.root}/outside/t")
+    for _ in range(2):
+        spark.sql("CREATE SCHEMA IF NOT EXISTS lake.brief")
+    spark.sql(f"CREATE TABLE lake.brief.outer (id BIGINT) USING delta LOCATION '{folder}'")
+    spark.sql("INSERT INTO lake.brief.outer VALUES (1)")
+    spark.sql("CREATE TABLE lake.brief.inner (id BIGINT) USING delta")
+    until(lambda: spark.rows("FROM ice.brief.outer") == [[1]], "the table is followed")
+    spark.sql("DROP SCHEMA lake.brief CASCADE")
+    assert ("brief",) not in lake.catalog.list_namespaces()
+    assert ids(both.query(both.delta_at(files.path(folder)))) == [1]
+
+
+def test_a_refused_commit_fails_at_once():
+    lake = shared()
+    if not lake.world.is_production:
+        raise runner.Skip("it needs access control")
+    lake.create("guarded", SHARED).append(rows(1))
+    for right, statement, words in (("read", "INSERT INTO lake.ns.guarded VALUES (2, 'b')", "403"),
+                                    ("append", "DELETE FROM lake.ns.guarded", "PermissionDenied")):
+        user = lake.user(f"may-{right}")
+        lake.admin.tarn("grant", f"read,{right}", "on", "table", "ns.guarded", "to", f"may-{right}")
+        with refused(words):
+            Spark(user).sql(statement)
+    assert ids(lake.as_iceberg("guarded")) == [1]
+
+
+def test_random_features():
+    only_with_all()
+    lake = shared()
+    return f"{sum(Drawn(lake, seed, Spark(lake)).run(12) for seed in range(1, 7))} versions"

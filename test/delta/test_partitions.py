@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The partitions that each format gives to the files of the other."""
+
+import datetime
+import re
+
+import files
+import pyarrow as pa
+from both import SHARED, ids, shared
+from checksum import lines
+from lake import refused
+from pyiceberg.io.pyarrow import _dataframe_to_data_files
+from pyiceberg.transforms import BucketTransform, DayTransform
+
+
+def sales(*hours, shop="a name that is longer than a bound"):
+    start = datetime.datetime(2024, 1, 1, tzinfo=datetime.UTC)
+    return pa.table({"id": hours, "at": [start + datetime.timedelta(hours=each) for each in hours],
+                     "shop": pa.array([shop] * len(hours), pa.string())})
+
+
+def overwrite_partitions(table, data):
+    """As Spark's dynamic INSERT OVERWRITE does it."""
+    new, = _dataframe_to_data_files(table.metadata, data, table.io)
+    with table.transaction() as change, \
+            change.update_snapshot({"replace-partitions": "true"}).overwrite() as overwrite:
+        for task in table.scan().plan_files():
+            if task.file.partition == new.partition:
+                overwrite.delete_data_file(task.file)
+        overwrite.append_data_file(new)
+
+
+def test_an_overwrite_replaces_the_rows_of_delta_clients():
+    lake = shared()
+    with lake.create("daily", SHARED, sales(0).schema).update_spec() as spec:
+        spec.add_field("at", DayTransform()).add_field("shop", BucketTransform(4))
+    for data in (sales(1, 2), sales(3, shop=None), sales(25, 49)):
+        lake.append("daily", data)
+    assert sorted(task.file.spec_id for task in lake.table("daily").scan().plan_files()) == [
+        0, 1, 1]
+    overwrite_partitions(lake.table("daily"), sales(4))
+    with refused("output-spec-id=1"):
+        overwrite_partitions(lake.table("daily"), sales(26))
+    lake.compact("daily", **{"rewrite-all": True, "output-spec-id": 1})
+    overwrite_partitions(lake.table("daily"), sales(26))
+    assert ids(lake.agree("daily")) == [3, 4, 26, 49]
+
+
+def without_zones(folder):
+    """As Spark wrote partition values before Delta 3.3."""
+    file = f"{folder}/_delta_log/{0:020}.json"
+    text, count = re.subn(rb'("at":"2024-01-01).(\d\d:00:00)[^"]*', rb"\1 \2", files.read(file))
+    assert count
+    files.write(file, text)
+
+
+def test_a_compaction_keeps_the_spelling_of_values():
+    lake = shared()
+    data = pa.concat_tables([sales(1, shop=""), sales(2, shop=None)])
+    without_zones(lake.by_path("spelled", data, partition_by=["at", "shop"]))
+    lake.adopt("spelled")
+    assert lines(lake.as_iceberg("spelled")) == lines(data)
+    lake.rewrite("spelled")
+    added, removed = ({frozenset(each["partitionValues"].items())
+                       for each in lake.newest("spelled", kind)} for kind in ("add", "remove"))
+    assert added == removed and len(added) == 2
+    assert lines(lake.as_delta("spelled")) == lines(lake.sql("FROM lake.ns.spelled")) == lines(data)
+
+
+def test_times_with_and_without_a_zone_are_not_merged():
+    lake = shared()
+    without_zones(lake.by_path("zones", sales(1), partition_by=["at"]))
+    lake.adopt("zones").append(sales(1))
+    with refused("with and without a zone"):
+        lake.rewrite("zones")
+    lake.set("zones", {"delta-log.times-in-utc": "true"})
+    assert lake.rewrite("zones")["added-data-files"] == 1
