@@ -155,7 +155,8 @@ class Drawn:
             return
         yield "DuckDB as Iceberg", lake.sql(f"FROM lake.ns.{name}")
         for catalog in ("lake", "ice") if self.spark else ():
-            yield f"Spark's {catalog}", self.spark.sql(f"FROM {catalog}.ns.{name} WHERE id > 0")
+            yield f"Spark's {catalog}", self.spark.sql(
+                f"SELECT * FROM {catalog}.ns.{name} WHERE id > 0")
         try:
             yield "DuckDB", lake.delta_sql(f"FROM unity.ns.{name}")
         except Exception as error:

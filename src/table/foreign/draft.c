@@ -232,7 +232,10 @@ status foreign_draft_define(struct foreign_draft *draft,
     table->last_column_id = binding.last_column_id;
     bool is_partitioned_anew =
         is_first || (!is_opened && !has_same_partitions(&old, &draft->columns));
-    *out_is_new |= is_partitioned_anew;
+    /* After a RESTORE, the format's readers may look for a column in another way than before. */
+    bool loses_mapping = (old.is_mapped && !draft->columns.is_mapped) ||
+                         (old.is_mapped_by_id && !draft->columns.is_mapped_by_id);
+    *out_is_new |= is_partitioned_anew || loses_mapping;
     TRY(define_spec(draft, is_partitioned_anew));
     if (is_first)
         buf_str(&draft->updates, STR(FOREIGN_UNSORTED));

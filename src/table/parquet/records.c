@@ -78,7 +78,7 @@ static bool write_time(const struct parquet_column *column, union parquet_value 
         lake_date_write(day, out);
     else
         lake_timestamp_write(day * DAY_S * MICROS +
-                                 (int64_t)((lake_i128)rest * MICROS / per_second),
+                                 (per_second > MICROS ? rest / 1000 : rest * MICROS / per_second),
                              MICROS, false, out);
     buf_str(out, is_int96 || (column->is_utc && !is_date) ? STR("Z\"") : STR("\""));
     return true;

@@ -112,7 +112,8 @@ status hive__walk(struct hive_call *self, struct str folder, struct hive_walk *w
                                folder_plan(walk->visit != NULL),
                                walk->work.weight,
                                table.name.size > 0 ? &table : NULL,
-                               .is_requested = true, .user = self->access.user,
+                               .is_requested = true,
+                               .user = self->access.user,
                                .answer = walk->visit != NULL ? visit_page : NULL};
     arena_init(&arena, allocator_heap(), RESULT_BYTES);
     hive__pause(self);

@@ -12,7 +12,7 @@
 #define TABLE SCHEMA "/tables/{table}"
 
 static status answer_config(struct api_call *call);
-static unity_parse refuse_old_staging;
+static status refuse_old_staging(struct unity_call *self);
 
 static const struct route {
     const char *verb, *path;

@@ -199,6 +199,12 @@ static bool has_aliases(const struct foreign_column *parent)
     return false;
 }
 
+static bool features_need_footers(const struct delta_job *job)
+{
+    return job->columns.has_variant || job->columns.has_lengths || job->columns.has_defaults ||
+           (job->features & DELTA_HAS(PARTITIONS_IN_FILES)) != 0;
+}
+
 static status take_new(struct delta_job *job, const struct data_entry *entry, struct str key,
                        void *context)
 {
@@ -234,7 +240,7 @@ static status walk(struct delta_job *job, delta_visit *visit, void *context, str
     checker->columns.is_mapped_by_id =
         job->columns.is_mapped; /* mapping.c sees to that if needed */
     checker->checks_all = job->state.checks_footers || job->columns.is_mapped ||
-                          moves_tracked_rows(job) || delta__features_need_footers(job) ||
+                          moves_tracked_rows(job) || features_need_footers(job) ||
                           has_odd_names(&job->columns.root) || has_aliases(&job->columns.root);
     for (size_t i = 0; i < FOREIGN_BATCH; i++)
         arena_init(&checker->batch[i].arena, job->store->allocator, FOREIGN_ARENA_BYTES_MAX);

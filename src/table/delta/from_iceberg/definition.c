@@ -15,150 +15,6 @@
 
 /* The table had the feature vacuumProtocolCheck before its adoption, so a release keeps it. */
 #define OWN_VACUUM_CHECK "tarn.hadVacuumProtocolCheck"
-#define TIMESTAMPS_SETTING "delta.enableInCommitTimestamps"
-
-/* The settings that an Iceberg client may change, with the feature that "true" needs. */
-static const struct {
-    const char *name;
-    uint64_t feature;
-    bool is_interval, is_only_removed;
-} settings[] = {{"delta.appendOnly", DELTA_HAS(APPEND_ONLY)},
-                {"delta.checkpointInterval"},
-                {"delta.deletedFileRetentionDuration", .is_interval = true},
-                {DELTA_STATS_SETTING, .is_only_removed = true},
-                {DELTA_UNIFORM_SETTING, .is_only_removed = true},
-                {DELTA_COMPAT_SETTING, DELTA_HAS(COMPAT_2)},
-                {DELTA_SHREDDING_SETTING, DELTA_HAS(SHREDDING) | DELTA_HAS(VARIANT)},
-                {DELTA_WIDENING_SETTING, DELTA_HAS(WIDENING)},
-                {DELTA_FEED_SETTING, DELTA_HAS(CHANGE_FEED)},
-                {DELTA_VECTORS_SETTING, DELTA_HAS(VECTORS)},
-                {"delta.enableExpiredLogCleanup"},
-                {"delta.logRetentionDuration", .is_interval = true}};
-
-static bool is_open_setting(struct str key)
-{
-    for (size_t i = 0; i < COUNTOF(settings); i++)
-        if (str_is(key, settings[i].name))
-            return true;
-    return false;
-}
-
-static status check_settings(struct delta_job *job, const struct json *one,
-                             const struct json *other)
-{
-    const struct json *value;
-    struct str key;
-    for (struct json_iter iter = json_iter(one); json_next(&iter, &key, &value);) {
-        const struct json *there = json_get_str(other, key);
-        if (str_starts(key, STR("delta.")) && !is_open_setting(key) &&
-            !str_is(key, DELTA_MAPPING) && (there == NULL || !json_equal(value, there)))
-            return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                        "only a Delta client can change the setting %.*s",
-                        STR_ARG(str_cut(key, 100)));
-    }
-    return OK;
-}
-
-static status write_open_settings(struct delta_job *job, struct json_writer *w)
-{
-    uint64_t needed = (job->vector_count > 0 ? DELTA_HAS(VECTORS) : 0) |
-                      (job->new_files.have_shredded_variants ? DELTA_HAS(SHREDDING) : 0);
-    for (size_t i = 0; i < COUNTOF(settings); i++) {
-        struct str value = table_property(job->request->table, settings[i].name);
-        int64_t ms = 0;
-        struct str before = json_text(delta_configuration(&job->state), settings[i].name);
-        /* features.c has refused the commit if the property says otherwise. */
-        if ((settings[i].feature & needed) != 0)
-            value = STR("true");
-        if (settings[i].is_only_removed && value.data != NULL && !str_eq(value, before))
-            return FAIL(job->diag, ILLEGAL_ARGUMENT, "only a Delta client can set %s",
-                        settings[i].name);
-        if (value.data == NULL)
-            continue;
-        if (settings[i].is_interval && !delta_interval_parse(value, &ms))
-            return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                        "%s must be a time such as \"interval 7 days\"", settings[i].name);
-        /* A setting that was true already may rest on the preview of its feature. */
-        if (property_is_true(value) &&
-            (!property_is_true(before) ||
-             (settings[i].feature & (DELTA_HAS(SHREDDING) | DELTA_HAS(WIDENING))) == 0))
-            job->features |= settings[i].feature;
-        jw_put_str(w, settings[i].name, value);
-    }
-    return OK;
-}
-
-static status write_configuration(struct delta_job *job, struct json_writer *w)
-{
-    const struct delta_request *request = job->request;
-    const struct json *value;
-    bool is_managed = request->to == DELTA_BY_CATALOG;
-    bool begins_timestamps = is_managed && !delta_is_on(&job->state, TIMESTAMPS_SETTING);
-    struct str key;
-    jw_object(w);
-    for (struct json_iter iter = json_iter(delta_configuration(&job->state));
-         json_next(&iter, &key, &value);) {
-        if (is_open_setting(key) || str_is(key, DELTA_TABLE_ID) || str_is(key, DELTA_OWNER_ID) ||
-            (begins_timestamps && (str_is(key, TIMESTAMPS_SETTING) ||
-                                   str_starts(key, STR("delta.inCommitTimestampEnablement")))))
-            continue;
-        jw_key_str(w, key);
-        jw_value(w, value);
-    }
-    TRY(write_open_settings(job, w));
-    if (request->to != DELTA_BY_PATH)
-        jw_put_str(w, is_managed ? DELTA_TABLE_ID : DELTA_OWNER_ID, request->table->uuid);
-    if (begins_timestamps)
-        jw_put_str(w, TIMESTAMPS_SETTING, STR("true"));
-    if (begins_timestamps && job->state.version > 0) {
-        struct str version = arena_printf(job->arena, "%" PRId64, job->state.version);
-        struct str time = arena_printf(job->arena, "%" PRId64, job->state.timestamp_ms);
-        if (version.data == NULL || time.data == NULL)
-            return NO_MEMORY(job->diag);
-        jw_put_str(w, "delta.inCommitTimestampEnablementVersion", version);
-        jw_put_str(w, "delta.inCommitTimestampEnablementTimestamp", time);
-    }
-    jw_end(w);
-    return OK;
-}
-
-/* Replaces one member of the metaData. */
-static status set_member(struct delta_job *job, const char *key, const struct buf *value)
-{
-    const char *const replaced[] = {key, NULL};
-    struct json_writer w;
-    struct buf text;
-    TRY(buf_finish(value, "the definition of a Delta table", job->diag));
-    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
-    json_writer_init(&w, &text);
-    jw_object(&w);
-    (void)jw_members(&w, job->state.metadata, replaced);
-    jw_put_raw(&w, key, buf_view(value));
-    jw_end(&w);
-    return json_parse_buf(&text, job->diag, &job->state.metadata);
-}
-
-status delta__set(struct delta_job *job, const char *name, struct str value)
-{
-    const char *const replaced[] = {name, NULL};
-    struct json_writer w;
-    struct buf text;
-    buf_init(&text, job->arena, DELTA_ACTION_BYTES_MAX);
-    json_writer_init(&w, &text);
-    jw_object(&w);
-    (void)jw_members(&w, delta_configuration(&job->state), replaced);
-    if (value.data != NULL)
-        jw_put_str(&w, name, value);
-    jw_end(&w);
-    return set_member(job, "configuration", &text);
-}
-
-bool delta__will_be_on(const struct delta_job *job, const char *setting)
-{
-    return is_open_setting(str_from(setting))
-               ? property_flag(job->request->table->properties, setting, false)
-               : delta_is_on(&job->state, setting);
-}
 
 static status make_protocol(struct delta_job *job, uint64_t features, const struct json **out)
 {
@@ -182,9 +38,9 @@ static status set_schema(struct delta_job *job, const struct foreign_columns *ol
     TRY(delta__write_schema(job, old, &schema, &partitions));
     TRY(buf_finish(&schema, "the schema of a Delta table", job->diag));
     json_write_string(&quoted, buf_view(&schema));
-    TRY(set_member(job, "schemaString", &quoted));
+    TRY(delta__set_member(job, "schemaString", &quoted));
     if (old != NULL)
-        TRY(set_member(job, "partitionColumns", &partitions));
+        TRY(delta__set_member(job, "partitionColumns", &partitions));
     if (job->has_mapping) {
         TRY(TEXT_PRINTF(job->arena, last, job->diag, "%" PRId64,
                         i64_max(job->request->table->last_column_id, job->columns.last_given_id)));
@@ -254,8 +110,8 @@ status delta__define_table(struct delta_job *job)
     if (request->to != DELTA_CLOSED)
         TRY(check_for_writers(job));
     if (request->state.version >= 0) {
-        TRY(check_settings(job, table->properties, request->properties));
-        TRY(check_settings(job, request->properties, table->properties));
+        TRY(delta__check_settings(job, table->properties, request->properties));
+        TRY(delta__check_settings(job, request->properties, table->properties));
     }
     TRY(has_columns ? delta_columns_parse(&job->state, job->arena, job->diag, &job->columns)
                     : begin_metadata(job));
@@ -315,8 +171,8 @@ status delta__write_definition(struct delta_job *job, const struct delta_state *
     uint64_t kept = delta_is_on(state, OWN_VACUUM_CHECK) ? DELTA_HAS(VACUUM_CHECK) : 0;
     if (kept != 0 && job->request->to == DELTA_BY_PATH)
         TRY(delta__set(job, OWN_VACUUM_CHECK, (struct str){NULL, 0}));
-    TRY(write_configuration(job, &w));
-    TRY(set_member(job, "configuration", &text));
+    TRY(delta__write_configuration(job, &w));
+    TRY(delta__set_member(job, "configuration", &text));
     if (before->metadata != NULL && json_equal(state->metadata, before->metadata))
         state->metadata = before->metadata;
     else

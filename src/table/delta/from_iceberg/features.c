@@ -150,12 +150,6 @@ static status keep_compat_3(struct delta_job *job)
 
 /* --- all --- */
 
-bool delta__features_need_footers(const struct delta_job *job)
-{
-    return job->columns.has_variant || job->columns.has_lengths || job->columns.has_defaults ||
-           (job->features & DELTA_HAS(PARTITIONS_IN_FILES)) != 0;
-}
-
 status delta__honour_features(struct delta_job *job)
 {
     static status (*const rules[])(struct delta_job *job) = {
@@ -168,12 +162,11 @@ status delta__honour_features(struct delta_job *job)
         if (rules[i] != NULL)
             TRY(rules[i](job));
     /* These two settings bind writers without being features. */
-    TRY(refuse_if(
-        job, job->loses_names && table_property(job->request->table, DELTA_STATS_SETTING).size > 0,
-        DELTA_STATS_SETTING " names columns. Remove that property before you rename or drop one"));
+    TRY(refuse_if(job, job->loses_names && delta__setting(job, DELTA_STATS_SETTING).size > 0,
+                  DELTA_STATS_SETTING
+                  " names columns. Remove that property before you rename or drop one"));
     return refuse_if(
-        job,
-        changes_rows(job) && table_property(job->request->table, DELTA_UNIFORM_SETTING).size > 0,
+        job, changes_rows(job) && delta__setting(job, DELTA_UNIFORM_SETTING).size > 0,
         "tarn does not update UniForm's own metadata, whose readers would keep the old rows. Move "
         "those readers to tarn, and remove the property " DELTA_UNIFORM_SETTING);
 }

@@ -91,12 +91,21 @@ status delta__had_other_names(struct delta_job *job, bool *out);
 /* Notes a name that no new column may have. */
 void delta__note_former(struct delta_job *job, struct str full_name);
 
-/* definition.c: sets metadata and columns, for all but the features that files need. */
-status delta__define_table(struct delta_job *job);
+/* configuration.c: refuses a setting that differs in `other`, unless Iceberg's clients may change
+ * it. */
+status delta__check_settings(struct delta_job *job, const struct json *one,
+                             const struct json *other);
+status delta__write_configuration(struct delta_job *job, struct json_writer *w);
+/* Replaces one member of the metaData. */
+status delta__set_member(struct delta_job *job, const char *key, const struct buf *value);
 /* Changes one setting of the log. data == NULL removes it. */
 status delta__set(struct delta_job *job, const char *name, struct str value);
-/* Whether a setting that Iceberg's clients may change will be true. */
+/* A setting as it will be after the commit; data == NULL: it will not be set. */
+struct str delta__setting(const struct delta_job *job, const char *name);
 bool delta__will_be_on(const struct delta_job *job, const char *setting);
+
+/* definition.c: sets metadata and columns, for all but the features that files need. */
+status delta__define_table(struct delta_job *job);
 /* Writes the actions protocol, metaData and domainMetadata, as far as they are new. */
 status delta__write_definition(struct delta_job *job, const struct delta_state *before);
 
@@ -116,9 +125,7 @@ status delta__choose_mapping(struct delta_job *job, bool is_mapped);
 /* After the files are written, makes sure that Delta's readers find all their columns. */
 status delta__settle_mapping(struct delta_job *job);
 
-/* features.c: whether the table's features need facts about each new file. */
-bool delta__features_need_footers(const struct delta_job *job);
-/* Applies the rules of features.def to the finished commit. */
+/* features.c: applies the rules of features.def to the finished commit. */
 status delta__honour_features(struct delta_job *job);
 
 /* overwrites.c: refuses an overwrite of partitions that would leave some of their rows. */
