@@ -4,13 +4,17 @@
 If one of these tests fails, the client was mended: remove the excuse or the guard.
 """
 
+import datetime
 import glob
+import os
 
 import both
+import engines
 import pyarrow as pa
 import pyarrow.parquet as pq
 import runner
 from both import rows
+from checksum import lines
 from lake import refused
 from pyiceberg.catalog.memory import InMemoryCatalog
 
@@ -75,3 +79,22 @@ def test_pyiceberg_reads_a_null_list_of_structs_as_empty():
     data = pa.table({"items": [[{"x": 1}], None]})
     pq.write_table(data, file := f"{runner.scratch('tarn-fault-')}/a.parquet")
     assert iceberg_table_of(file, data.schema).scan().to_arrow()["items"][1].as_py() == []
+
+
+def test_pyarrow_shifts_int96_times_beyond_2262():
+    """PyIceberg reads with these defaults."""
+    data = pa.table({"at": [datetime.datetime(9999, 1, 1)]})
+    pq.write_table(data, file := f"{runner.scratch('tarn-fault-')}/a.parquet",
+                   use_deprecated_int96_timestamps=True, store_schema=False)
+    assert lines(pq.read_table(file)) != lines(data)
+
+
+def test_duckdb_cannot_map_the_names_in_deltalakes_maps():
+    data = pa.table({"m": pa.array([[("k", 1)]], pa.map_(pa.string(), pa.int64()))})
+    both.write_at(folder := runner.scratch("tarn-fault-"), data)
+    theirs, = glob.glob(f"{folder}/*.parquet")
+    pq.write_table(data, file := f"{folder}/a.parquet")  # add_files cannot read theirs either.
+    table = iceberg_table_of(file, data.schema)
+    os.replace(theirs, file)
+    with engines.duckdb_with(("httpfs", "avro", "iceberg")) as connection, refused("'key' of MAP"):
+        connection.execute(f"FROM iceberg_scan('{table.metadata_location}')").fetchall()

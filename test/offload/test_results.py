@@ -3,7 +3,7 @@
 
 import door
 import files
-from both import ids, rows
+from both import ids, rows, write_log
 from timeline import Table
 from waiting import until
 from watched import (PART_FILES, add_worker, register, rename, tasks, until_tasks, watched,
@@ -103,3 +103,27 @@ def test_hive_and_hudi_tables():
             until_tasks(lake, kind)
         assert not lake.store.of_nodes(r"(GET|PUT) .*\.parquet")
         assert ids(lake.as_iceberg("b")) == ids(lake.as_iceberg("h")) == list(range(25))
+
+
+def test_a_worker_checks_the_footers_for_column_mapping():
+    with watched() as lake:
+        write_delta(lake, "t", range(5), configuration={"delta.columnMapping.mode": "name"})
+        lake.adopt("t")
+        lake.set("t", {"delta.columnMapping.mode": "id"})
+        assert lake.delta("t").metadata().configuration["delta.columnMapping.mode"] == "id"
+        assert not lake.store.of_nodes(r"GET .*part-.*\.parquet")
+
+
+def test_the_name_mapping_has_the_columns_of_all_parts():
+    with watched(workers=2) as lake:
+        adds = []
+        folder = lake.by_path("t", rows(0))
+        for each in range(1, 61):
+            file = files.write_parquet(f"{folder}/{each}.parquet",
+                                       rows(each).append_column(f"extra{each}", [[0]]))
+            adds.append({"add": {"path": f"{each}.parquet", "size": files.size(file)}})
+        write_log(f"{folder}/_delta_log/{1:020}.json", *adds)
+        with lake.store.holding(r"GET .*/t/\d+\.parquet", lambda: register(lake, "t")) as running:
+            until_tasks(lake, "import-part", "running")
+        running.result()
+        assert ids(lake.as_iceberg("t")) == list(range(61))

@@ -173,6 +173,15 @@ status delta_draft_rebuild(struct delta_draft *draft, const struct delta_segment
 
 /* --- one commit --- */
 
+static bool removes_all_files(const struct commit *commit)
+{
+    const struct json *summary =
+        json_get(table_current_json(&commit->draft->base.table), "summary");
+    uint64_t files = 0;
+    return str_to_u64(json_text(summary, "total-data-files"), &files) &&
+           commit->revised_count == 0 && commit->changes.removed_count == files;
+}
+
 static status take_commit(struct commit *commit, const struct delta_segment *segment,
                           struct arena *arena)
 {
@@ -190,8 +199,17 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
         /* An update that changes nothing, but needs the privilege to alter the table. */
         buf_str(&draft->base.updates, STR(",{\"action\":\"set-properties\",\"updates\":{}}"));
         TRY(delta__define(draft, &commit->before, &is_new));
-        TRY(delta_check_columns(draft, schema));
+        status named = delta_check_columns(draft, schema);
+        if (!is_ok(named) && !removes_all_files(commit))
+            return named;
+        if (!is_ok(named)) { /* A rollback as Iceberg may bring the old files back. */
+            diag_reset(draft->base.diag);
+            is_new = state->checks_footers = true;
+        }
     }
+    if (draft->base.is_checked && commit->info.is_dynamic_overwrite &&
+        commit->changes.removed_count > 0)
+        TRY(delta_check_dynamic_overwrite(draft));
     if (commit->is_unclear)
         return FAIL(draft->base.diag, UNPROCESSABLE, "the commit names a file twice");
     TRY(delta_spellings_check(&commit->spellings, draft->base.store, segment, arena,

@@ -4,6 +4,7 @@
  */
 #include "table/delta/to_iceberg/draft.h"
 
+#include "base/property.h"
 #include "table/delta/settings.h"
 #include "table/delta/values.h"
 #include "table/delta/vector.h"
@@ -76,5 +77,8 @@ void delta_note_info(const struct delta_action *action, struct delta_commit_info
         return;
     int64_t own = json_i64_or(action->body, "inCommitTimestamp", 0);
     info->timestamp_ms = i64_max(own > 0 ? own : json_i64_or(action->body, "timestamp", 0), 0);
+    const struct json *parameters = json_get(action->body, "operationParameters");
+    info->is_dynamic_overwrite = property_flag(parameters, "isDynamicPartitionOverwrite", false) &&
+                                 json_is_null(json_get(parameters, "predicate"));
     info->in_commit_ms = action->number == 0 ? own : 0;
 }

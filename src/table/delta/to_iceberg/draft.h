@@ -32,8 +32,9 @@ status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_
 
 /* What a commit says about itself. */
 struct delta_commit_info {
-    int64_t timestamp_ms;    /* 0: none */
-    int64_t in_commit_ms;    /* inCommitTimestamp, if the first action has one; else 0 */
+    int64_t timestamp_ms; /* 0: none */
+    int64_t in_commit_ms; /* inCommitTimestamp, if the first action has one; else 0 */
+    bool is_dynamic_overwrite;
     size_t definition_count; /* protocol and metaData actions */
 };
 void delta_note_info(const struct delta_action *action, struct delta_commit_info *info);

@@ -62,3 +62,13 @@ status delta_check_columns(const struct delta_draft *draft, const struct schema 
     }
     return OK;
 }
+
+status delta_check_dynamic_overwrite(const struct delta_draft *draft)
+{
+    if (draft->base.table.spec->field_count <= draft->base.columns.partition_count)
+        return OK;
+    return FAIL(draft->base.diag, ILLEGAL_ARGUMENT,
+                "Delta does not know the table's Iceberg partitions, so this dynamic overwrite "
+                "would also empty the other partitions. Use replaceWhere or a static overwrite, or "
+                "overwrite as Iceberg");
+}

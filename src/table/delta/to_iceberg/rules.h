@@ -10,3 +10,5 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
                           const struct delta_commit_info *info);
 /* After the definition was taken. `before` is Iceberg's schema before it. ILLEGAL_ARGUMENT. */
 status delta_check_columns(const struct delta_draft *draft, const struct schema *before);
+/* For a dynamic overwrite that removes files. ILLEGAL_ARGUMENT. */
+status delta_check_dynamic_overwrite(const struct delta_draft *draft);
