@@ -180,6 +180,28 @@ def test_a_refused_commit_fails_at_once():
     assert ids(lake.as_iceberg("guarded")) == [1]
 
 
+def test_a_dynamic_overwrite_as_delta_empties_no_hidden_partition():
+    lake = shared()
+    spark = Spark(lake)
+    lake.create("hidden", SHARED).update_spec().add_identity("name").commit()
+    lake.table("hidden").append(rows(1, 2))
+    new = spark.session.sql("SELECT 4L AS id, 'n1' AS name")
+    with refused("also empty the other partitions"):
+        new.writeTo("lake.ns.hidden").overwritePartitions()
+    new.writeTo("ice.ns.hidden").overwritePartitions()
+    assert ids(lake.as_delta("hidden")) == [2, 4]
+
+
+def test_restore_undoes_a_replace():
+    only_with_all()
+    lake = shared()
+    spark = Spark(lake)
+    lake.create("undone", SHARED).append(rows(1))
+    spark.sql("CREATE OR REPLACE TABLE ice.ns.undone USING iceberg AS SELECT 2L id, 'w' other")
+    spark.sql("RESTORE lake.ns.undone VERSION AS OF 1")
+    assert lines(agree(lake, spark, "undone")) == lines(rows(1))
+
+
 def test_random_features():
     only_with_all()
     lake = shared()

@@ -161,6 +161,9 @@ static status check_leaf(const struct check *check, const struct foreign_column 
             check, node,
             check->columns->is_hive_style
                 ? "has a type that Iceberg cannot read as the table's. Rewrite the file"
+            : check->footer->is_new
+                ? "has a type that Iceberg cannot read as the table's. To widen a column in this "
+                  "way, see docs/delta-columns.md"
                 : "has a type that Iceberg cannot read as the table's. If the column was "
                   "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT);
     bool is_int96 = leaf->physical == PARQUET_INT96;
