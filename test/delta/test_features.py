@@ -4,6 +4,7 @@
 import datetime
 import decimal
 import json
+import uuid
 
 import both
 import files
@@ -28,6 +29,18 @@ def test_the_change_feed_has_only_changed_rows():
     feed = pa.table(lake.delta("feed").load_cdf(starting_version=2).read_all()).to_pylist()
     assert sorted((row["_commit_version"], row["_change_type"], row["id"]) for row in feed) == [
         (3, "delete", 2), (4, "delete", 1), (4, "delete", 3), (4, "insert", 4)]
+
+
+def test_change_files_under_a_random_prefix_are_no_orphans():
+    lake = shared()
+    lake.create("prefixed", {**SHARED, "delta.enableChangeDataFeed": "true"}).append(rows(1))
+    orphan, change = (
+        files.write(f"{lake.folder('prefixed')}/ik/{kind}-00000-{uuid.uuid4()}.c000.parquet", "x",
+                    modified_s=1) for kind in ("part", "cdc"))
+    lake.tarn("table", "orphans", "ns.prefixed", "--grace", "0s", "--max-share", "100", "--yes")
+    assert files.exists(change) and not files.exists(orphan)
+    lake.task("tidy-delta-log", "prefixed")  # It goes by the retention of files.
+    assert not files.exists(change)
 
 
 def test_a_default_is_not_replaced_by_null():

@@ -115,10 +115,22 @@ bool delta_is_vector_file(struct str name)
            str_find(name, '/') == str_rfind(name, '/');
 }
 
+/* With column mapping or random prefixes, Spark writes XX/cdc-00000-UUID.c000.snappy.parquet. */
+bool delta_is_change_file(struct str name)
+{
+    struct str rest = str_from_pos(name, (size_t)(str_find(name, '/') + 1)), word, task;
+    struct uuid uuid;
+    uint64_t number = 0;
+    return str_starts(name, STR("_change_data/")) ||
+           (str_find(rest, '/') < 0 && str_split(&rest, '-', &word) && str_is(word, "cdc") &&
+            str_split(&rest, '-', &task) && str_to_u64(task, &number) &&
+            rest.size > UUID_TEXT_SIZE && uuid_parse(str_slice(rest, 0, UUID_TEXT_SIZE), &uuid));
+}
+
 bool delta_is_own_file(struct str name)
 {
     return str_starts(name, STR(DELTA_LOG "/")) || str_starts(name, STR(DELTA_VECTORS "/")) ||
-           str_starts(name, STR("_change_data/")) || delta_is_vector_file(name);
+           delta_is_change_file(name) || delta_is_vector_file(name);
 }
 
 bool delta_is_data_file(struct str name)
@@ -129,5 +141,6 @@ bool delta_is_data_file(struct str name)
     while (str_split(&name, '/', &part) && name.size > 0)
         if (str_starts(part, STR("_")) || (part.size != RANDOM_PREFIX && str_find(part, '=') < 0))
             return false;
-    return str_ends(part, STR(".parquet")) && !str_starts(part, STR("_"));
+    return str_ends(part, STR(".parquet")) && !str_starts(part, STR("_")) &&
+           !str_starts(part, STR("cdc-"));
 }

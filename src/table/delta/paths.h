@@ -33,6 +33,7 @@ bool delta_is_staged_name(struct str name, int64_t version);
 /* For the names of files below a table's folder. Deeper down there may be another table, and random
  * prefixes make one level. */
 bool delta_is_vector_file(struct str name);
+bool delta_is_change_file(struct str name); /* of the change data feed */
 /* Whether only the Delta log needs it. */
 bool delta_is_own_file(struct str name);
 /* Whether it is a data file as Delta's writers name and place them. */

@@ -113,6 +113,8 @@ static status note_vector(void *context, const struct delta_action *action, stru
 {
     struct tidy *tidy = context;
     struct str key;
+    if (delta_is_change_file(action->key)) /* Somebody has added it as a data file. */
+        TRY(id_set_add(&tidy->needed, foreign_key_id(action->key), diag, NULL, NULL));
     if (action->vector == NULL || (action->kind == DELTA_REMOVE &&
                                    !delta_remove_is_young(tidy->store, &tidy->state, action->body)))
         return OK;
@@ -125,7 +127,7 @@ static status sweep_entry(void *context, const struct foreign_entry *entry, stru
     struct tidy *tidy = context;
 
     if (entry->modified_ms > tidy->before_ms ||
-        !(delta_is_vector_file(entry->name) || str_starts(entry->name, STR("_change_data/"))) ||
+        !(delta_is_vector_file(entry->name) || delta_is_change_file(entry->name)) ||
         id_set_find(&tidy->needed, foreign_key_id(entry->name)) != NULL)
         return OK;
     return let_go(tidy, entry->name, diag);
