@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Column mapping, and files whose columns differ from the table's: docs/delta-columns.md."""
 
+import decimal
 import json
 
 import both
@@ -91,6 +92,39 @@ def test_a_new_column_does_not_get_the_id_of_a_dropped_one():
     both.write_log(f"{folder}/_delta_log/{0:020}.json", *first)
     lake.adopt("heir").update_schema().add_column("name", StringType()).commit()
     assert lake.agree("heir")["name"].to_pylist() == [None]
+
+
+def test_a_restore_gives_a_column_its_old_id():
+    lake = shared()
+    lake.by_path("back", rows(1))
+    lake.adopt("back")
+    before, = lake.newest("back", "metaData")
+    for adds_again in (False, True):
+        lake.table("back").update_schema().delete_column("name").commit()
+        if adds_again:
+            lake.table("back").update_schema().add_column("name", StringType()).commit()
+        lake.call("POST", lake.route("back"),
+                  lake.stage("back", {"metaData": before}, info={"operation": "RESTORE"}))
+        first = lake.as_iceberg("back", lake.table("back").history()[0].snapshot_id)
+        assert first.to_pylist() == lake.agree("back").to_pylist() == rows(1).to_pylist()
+
+
+def test_old_files_are_not_read_with_a_replaced_type():
+    lake = shared()
+    data = pa.table({"v": [decimal.Decimal("12.34")]})
+    table = lake.create("scaled", SHARED, data.schema)
+    definition, = lake.newest("scaled", "metaData")
+    definition["schemaString"] = definition["schemaString"].replace("(4,2)", "(6,4)")
+    table.append(data)
+    replace = [{"metaData": definition}, {"remove": lake.newest("scaled", "add")[0]}]
+    first = table.current_snapshot().snapshot_id
+    table.manage_snapshots().create_branch(first, "b").commit()
+    with refused("the branch b"):
+        lake.call("POST", lake.route("scaled"), lake.stage("scaled", *replace))
+    table.manage_snapshots().remove_branch("b").commit()
+    lake.call("POST", lake.route("scaled"), lake.stage("scaled", *replace))
+    with refused("has a type that Iceberg cannot read"):
+        lake.table("scaled").manage_snapshots().rollback_to_snapshot(first).commit()
 
 
 def test_the_mode_counts_only_with_the_feature():

@@ -99,7 +99,8 @@ static status define_schema(struct foreign_draft *draft, bool *out_is_new)
     TRY(schema_validate(schema, table->format_version, draft->diag));
     if (table->schema != NULL && schema_same(table->schema, schema))
         return OK;
-    *out_is_new |= table->schema != NULL && !is_evolution(table->schema, schema);
+    if (table->schema != NULL && !is_evolution(table->schema, schema))
+        *out_is_new = draft->changes_types = true;
     return use_schema(draft, schema);
 }
 
@@ -223,6 +224,8 @@ status foreign_draft_define(struct foreign_draft *draft,
     bool is_first = table->schema == NULL, is_opened = foreign_draft_is_just_opened(draft);
     ASSERT(definition->columns.root.child_count > 0);
     draft->columns = definition->columns;
+    if (old.is_mapped) /* The names of the present schema are not the names in the files. */
+        binding.schema = NULL;
     status bound =
         foreign_columns_bind(&draft->columns, &binding, draft->arena->allocator, draft->diag);
     draft->has_other_ids = binding.has_other_ids;

@@ -35,6 +35,7 @@ struct foreign_draft {
      * needed to show its files as Iceberg. */
     struct buf updates, own_updates;
     struct buf snapshots; /* the new ones, a comma before each */
+    bool changes_types;   /* in a way that does not fit the files of earlier snapshots */
     bool has_other_ids;   /* why it has failed (struct foreign_binding) */
 };
 

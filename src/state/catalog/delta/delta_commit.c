@@ -142,6 +142,8 @@ static status begin_client_commit(struct table_edit *edit, bool *out_skips, bool
         TRY(ALLOCATE(context->arena, edit->delta, 1, context->diag));
         edit->delta->step = step;
         edit->changed = true;
+        if (step->prepared.changes_types)
+            TRY(delta__check_no_branch(edit));
         return apply_own(edit, step->prepared.updates);
     }
     TRY(describe_log(edit, step));

@@ -27,6 +27,8 @@ status delta__finish(struct table_edit *edit, struct catalog_response *response)
 status delta__mode_of(struct table_edit *edit, enum delta_mode *out);
 /* ILLEGAL_ARGUMENT. */
 status delta__check_edit(struct table_edit *edit);
+/* Before a column gets a type that old files lack. Branches are read with the newest schema. */
+status delta__check_no_branch(struct table_edit *edit);
 /* Whether Delta's readers must learn of the edit. */
 bool delta__is_news(const struct table_edit *edit);
 /* Before a table is dropped, or with `in_purges` NULL is given away. May keep its files. */

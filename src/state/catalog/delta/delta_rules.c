@@ -103,26 +103,52 @@ static status check_retention(struct table_edit *edit)
         "older ones, or lower delta.deletedFileRetentionDuration (7 days if it is not set)");
 }
 
+/* *out is NULL if the table has no such ref besides main. */
+static status find_other_ref(struct table_edit *edit, bool only_branches, const struct json **out)
+{
+    struct catalog_context *context = edit->context;
+    struct key prefix = table__key(edit, PART_REF);
+    struct kv_cursor *cursor = NULL;
+    status result = OK;
+
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    do {
+        struct str key, row;
+        bool found = false;
+        *out = NULL;
+        result = kv_next(cursor, context->diag, &key, &row, &found);
+        if (is_ok(result) && found)
+            result = table__fragment(context, row, out);
+    } while (is_ok(result) && *out != NULL &&
+             (str_is(json_text(*out, "name"), "main") ||
+              (only_branches && !str_is(json_text(*out, "type"), "branch"))));
+    kv_close(cursor);
+    return result;
+}
+
+status delta__check_no_branch(struct table_edit *edit)
+{
+    const struct json *ref = NULL;
+
+    TRY(find_other_ref(edit, true, &ref));
+    return ref == NULL
+               ? OK
+               : FAIL(
+                     edit->context->diag, ILLEGAL_ARGUMENT,
+                     "The commit changes the type of a column, so the branch %.*s would show wrong "
+                     "values. Drop it with `tarn table drop-ref`, or give the column a new name",
+                     STR_ARG(str_cut(json_text(ref, "name"), 200)));
+}
+
 /* A released table may have only main, since VACUUM would delete the files of other refs (R4). */
 static status check_only_main(struct table_edit *edit)
 {
     struct catalog_context *context = edit->context;
-    struct key prefix = table__key(edit, PART_REF),
-               main = table__key_name(edit, PART_REF, STR("main"));
-    struct kv_cursor *cursor = NULL;
     const struct json *ref = NULL;
-    struct str key, row;
-    bool found = false;
 
-    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
-    status result = kv_next(cursor, context->diag, &key, &row, &found);
-    if (is_ok(result) && found && str_eq(key, key_str(&main)))
-        result = kv_next(cursor, context->diag, &key, &row, &found);
-    if (is_ok(result) && found)
-        result = table__fragment(context, row, &ref);
-    kv_close(cursor);
-    if (!is_ok(result) || !found)
-        return result;
+    TRY(find_other_ref(edit, false, &ref));
+    if (ref == NULL)
+        return OK;
     return FAIL(
         context->diag, ILLEGAL_ARGUMENT,
         "Cannot release the table: Delta's VACUUM would delete the files of the %.*s %.*s. "

@@ -76,6 +76,7 @@ static status take_draft(const struct catalog_delta_job *job, struct delta_draft
     TRY(buf_finish(&draft->base.own_updates, "a commit", job->diag));
     TRY(buf_finish(body, "a commit", job->diag));
     made->state = draft->state;
+    made->changes_types = draft->base.changes_types;
     made->updates = buf_view(&draft->base.own_updates);
     TRY(keep_prepared(job, made));
     return json_parse_document(job->arena, buf_view(body), job->diag, job->body);

@@ -205,6 +205,16 @@ static bool features_need_footers(const struct delta_job *job)
            (job->features & DELTA_HAS(PARTITIONS_IN_FILES)) != 0;
 }
 
+/* A rollback may bring back files from before a REPLACE, with other types under the same ids. */
+static bool may_have_old_types(const struct delta_request *request)
+{
+    const struct table *table = request->table;
+    return request->from == DELTA_BY_CATALOG && table->current != NULL &&
+           table->highest_schema_id > 0 &&
+           (table->current->schema_id != schema_id(table->schema) ||
+            table->current->parent_id != json_i64_or(request->snapshot, "snapshot-id", -1));
+}
+
 static status take_new(struct delta_job *job, const struct data_entry *entry, struct str key,
                        void *context)
 {
@@ -241,7 +251,8 @@ static status walk(struct delta_job *job, delta_visit *visit, void *context, str
         job->columns.is_mapped; /* mapping.c sees to that if needed */
     checker->checks_all = job->state.checks_footers || job->columns.is_mapped ||
                           moves_tracked_rows(job) || features_need_footers(job) ||
-                          has_odd_names(&job->columns.root) || has_aliases(&job->columns.root);
+                          may_have_old_types(job->request) || has_odd_names(&job->columns.root) ||
+                          has_aliases(&job->columns.root);
     for (size_t i = 0; i < FOREIGN_BATCH; i++)
         arena_init(&checker->batch[i].arena, job->store->allocator, FOREIGN_ARENA_BYTES_MAX);
     for (size_t i = 0; i < job->line_count && is_ok(result); i++)

@@ -46,7 +46,9 @@ status delta__choose_mapping(struct delta_job *job, bool is_mapped)
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     DELTA_MAPPING " can only change from none to name or id, and from name to id");
     job->has_mapping = is_mapped || wants_ids || wants_names;
-    if (!job->has_mapping && job->name_defect.size > 0 && job->keeps_files) {
+    /* Earlier snapshots may have files without ids, so their names must keep their meaning too. */
+    bool has_history = job->request->from == DELTA_BY_CATALOG && job->request->snapshot != NULL;
+    if (!job->has_mapping && job->name_defect.size > 0 && (job->keeps_files || has_history)) {
         if (!may_change_unasked(job))
             return FAIL(job->diag, ILLEGAL_ARGUMENT,
                         "%.*s. Read docs/delta-columns.md, and turn column mapping on: " SET_MODE,

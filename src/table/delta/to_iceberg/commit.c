@@ -200,7 +200,7 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
         buf_str(&draft->base.updates, STR(",{\"action\":\"set-properties\",\"updates\":{}}"));
         TRY(delta__define(draft, &commit->before, &is_new));
         status named = delta_check_columns(draft, schema);
-        if (!is_ok(named) && !removes_all_files(commit))
+        if (!is_ok(named) && !commit->info.is_restore && !removes_all_files(commit))
             return named;
         if (!is_ok(named)) { /* A rollback as Iceberg may bring the old files back. */
             diag_reset(draft->base.diag);

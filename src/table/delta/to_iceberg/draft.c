@@ -80,5 +80,6 @@ void delta_note_info(const struct delta_action *action, struct delta_commit_info
     const struct json *parameters = json_get(action->body, "operationParameters");
     info->is_dynamic_overwrite = property_flag(parameters, "isDynamicPartitionOverwrite", false) &&
                                  json_is_null(json_get(parameters, "predicate"));
+    info->is_restore = str_is(json_text(action->body, "operation"), "RESTORE");
     info->in_commit_ms = action->number == 0 ? own : 0;
 }

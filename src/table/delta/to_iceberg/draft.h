@@ -34,7 +34,7 @@ status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_
 struct delta_commit_info {
     int64_t timestamp_ms; /* 0: none */
     int64_t in_commit_ms; /* inCommitTimestamp, if the first action has one; else 0 */
-    bool is_dynamic_overwrite;
+    bool is_dynamic_overwrite, is_restore;
     size_t definition_count; /* protocol and metaData actions */
 };
 void delta_note_info(const struct delta_action *action, struct delta_commit_info *info);
