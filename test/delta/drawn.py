@@ -132,6 +132,14 @@ class Drawn:
     def compact(self):
         self.lake.rewrite(self.name)
 
+    def restore(self):
+        version = self.random.choice(sorted(self.versions))
+        self.story += [str(version), "Spark"]
+        self.sql("Spark", f"RESTORE TABLE_NAME VERSION AS OF {version}")
+        then = self.versions[version][0]
+        self.types, self.dropped = {field.name: field.type for field in then.schema}, []
+        self.rows = then.to_pylist()
+
     # --- judging ---
 
     def refusals(self):
@@ -171,7 +179,7 @@ class Drawn:
     def step(self):
         change = self.append if len(self.rows) < 2 else self.random.choice(
             [self.append, self.append, self.delete, self.update, self.alter, self.alter,
-             self.compact])
+             self.compact, *[self.restore] * bool(self.spark and self.versions)])
         before = self.table().current_snapshot().snapshot_id
         self.story.append(change.__name__)
         try:

@@ -9,6 +9,7 @@ import files
 import pyarrow as pa
 import pyarrow.parquet as pq
 from both import SHARED, ids, rows, shared
+from checksum import lines
 from lake import refused
 from pyiceberg.types import LongType, StringType
 
@@ -99,6 +100,7 @@ def test_a_restore_gives_a_column_its_old_id():
     lake.by_path("back", rows(1))
     lake.adopt("back")
     before, = lake.newest("back", "metaData")
+    lake.table("back").append(rows(2))
     for adds_again in (False, True):
         lake.table("back").update_schema().delete_column("name").commit()
         if adds_again:
@@ -106,7 +108,7 @@ def test_a_restore_gives_a_column_its_old_id():
         lake.call("POST", lake.route("back"),
                   lake.stage("back", {"metaData": before}, info={"operation": "RESTORE"}))
         first = lake.as_iceberg("back", lake.table("back").history()[0].snapshot_id)
-        assert first.to_pylist() == lake.agree("back").to_pylist() == rows(1).to_pylist()
+        assert lines(first) == lines(rows(1)) and lines(lake.agree("back")) == lines(rows(1, 2))
 
 
 def test_old_files_are_not_read_with_a_replaced_type():
@@ -125,6 +127,8 @@ def test_old_files_are_not_read_with_a_replaced_type():
     lake.call("POST", lake.route("scaled"), lake.stage("scaled", *replace))
     with refused("has a type that Iceberg cannot read"):
         lake.table("scaled").manage_snapshots().rollback_to_snapshot(first).commit()
+    with refused("Set a tag instead"):
+        lake.table("scaled").manage_snapshots().create_branch(first, "b").commit()
 
 
 def test_the_mode_counts_only_with_the_feature():

@@ -83,15 +83,15 @@ def test_a_widening_is_recorded():
 def test_row_tracking():
     lake = shared()
     features = ["rowTracking", "domainMetadata"]
-    both.redefine(lake.by_path("paused", rows(1)), {"delta.rowTrackingSuspended": "true"}, features)
-    lake.adopt("paused").append(rows(2))
-    assert "baseRowId" not in lake.newest("paused", "add")[0]
-    both.redefine(lake.by_path("tagged", rows(1)), {"delta.enableRowTracking": "true"}, features)
-    table = lake.adopt("tagged")
+    both.redefine(lake.by_path("suspended", rows(1)), {"delta.rowTrackingSuspended": "true"}, features)
+    lake.adopt("suspended").append(rows(2))
+    assert "baseRowId" not in lake.newest("suspended", "add")[0]
+    both.redefine(lake.by_path("preserved", rows(1)), {"delta.enableRowTracking": "true"}, features)
+    table = lake.adopt("preserved")
     for change, kept in ((lambda: table.append(rows(2, 3)), "true"),
                          (lambda: table.delete("id = 2"), "false")):
         change()
-        assert lake.newest("tagged", "commitInfo")[0]["tags"]["delta.rowTracking.preserved"] == kept
+        assert lake.newest("preserved", "commitInfo")[0]["tags"]["delta.rowTracking.preserved"] == kept
 
 
 def test_uniform():

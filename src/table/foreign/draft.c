@@ -18,26 +18,6 @@ static struct buf text_of(const struct foreign_draft *draft)
 
 /* --- the schema --- */
 
-static bool is_promotion(struct lake_type from, struct lake_type to)
-{
-    if (from.kind == to.kind)
-        return from.scale == to.scale && from.precision <= to.precision;
-    return (from.kind == SCHEMA_INT && to.kind == SCHEMA_LONG) ||
-           (from.kind == SCHEMA_FLOAT && to.kind == SCHEMA_DOUBLE);
-}
-
-/* Whether the bounds in old manifests still mean the same. */
-static bool is_evolution(const struct schema *before, const struct schema *after)
-{
-    for (size_t i = 0; i < schema_field_count(after); i++) {
-        const struct schema_field *field = schema_field_at(after, i);
-        const struct schema_field *old = schema_field_by_id(before, field->id);
-        if (old != NULL && !is_promotion(lake_type_of(old), lake_type_of(field)))
-            return false;
-    }
-    return true;
-}
-
 static status find_schema_id(struct foreign_draft *draft, const struct schema *schema, int32_t *out)
 {
     const struct table *table = &draft->table;
@@ -99,7 +79,7 @@ static status define_schema(struct foreign_draft *draft, bool *out_is_new)
     TRY(schema_validate(schema, table->format_version, draft->diag));
     if (table->schema != NULL && schema_same(table->schema, schema))
         return OK;
-    if (table->schema != NULL && !is_evolution(table->schema, schema))
+    if (table->schema != NULL && !lake_types_only_widen(table->schema, schema))
         *out_is_new = draft->changes_types = true;
     return use_schema(draft, schema);
 }

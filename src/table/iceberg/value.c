@@ -68,6 +68,25 @@ struct lake_type lake_type_of(const struct schema_field *field)
     return type;
 }
 
+static bool is_promotion(struct lake_type from, struct lake_type to)
+{
+    if (from.kind == to.kind)
+        return from.scale == to.scale && from.precision <= to.precision;
+    return (from.kind == SCHEMA_INT && to.kind == SCHEMA_LONG) ||
+           (from.kind == SCHEMA_FLOAT && to.kind == SCHEMA_DOUBLE);
+}
+
+bool lake_types_only_widen(const struct schema *before, const struct schema *after)
+{
+    for (size_t i = 0; i < schema_field_count(after); i++) {
+        const struct schema_field *field = schema_field_at(after, i);
+        const struct schema_field *old = schema_field_by_id(before, field->id);
+        if (old != NULL && !is_promotion(lake_type_of(old), lake_type_of(field)))
+            return false;
+    }
+    return true;
+}
+
 /* --- literals --- */
 
 static status refuse(struct lake_type type, const struct json *json, struct arena *arena,

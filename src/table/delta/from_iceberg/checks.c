@@ -210,9 +210,10 @@ static bool may_have_old_types(const struct delta_request *request)
 {
     const struct table *table = request->table;
     return request->from == DELTA_BY_CATALOG && table->current != NULL &&
-           table->highest_schema_id > 0 &&
-           (table->current->schema_id != schema_id(table->schema) ||
-            table->current->parent_id != json_i64_or(request->snapshot, "snapshot-id", -1));
+           ((table->current->schema_id >= 0 &&
+             table->current->schema_id != schema_id(table->schema)) ||
+            (table->current->schema_id < 0 &&
+             table->current->parent_id != json_i64_or(request->snapshot, "snapshot-id", -1)));
 }
 
 static status take_new(struct delta_job *job, const struct data_entry *entry, struct str key,
