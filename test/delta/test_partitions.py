@@ -2,6 +2,7 @@
 """The partitions that each format gives to the files of the other."""
 
 import datetime
+import json
 import re
 
 import files
@@ -44,6 +45,19 @@ def test_an_overwrite_replaces_the_rows_of_delta_clients():
     lake.compact("daily", **{"rewrite-all": True, "output-spec-id": 1})
     overwrite_partitions(lake.table("daily"), sales(26))
     assert ids(lake.agree("daily")) == [3, 4, 26, 49]
+
+
+def test_sparks_int96_times_get_their_day():
+    lake = shared()
+    table = lake.create("int96", SHARED, sales(0).schema)
+    table.update_spec().add_field("at", DayTransform()).commit()
+    action = lake.add_action("int96", sales(1, 23), use_deprecated_int96_timestamps=True)
+    action["add"]["stats"] = json.dumps({
+        "numRecords": 2, "nullCount": {"at": 0}, "minValues": {"at": "2024-01-01T01:00:00.000Z"},
+        "maxValues": {"at": "2024-01-02T01:00:00.000+02:00"}})
+    lake.call("POST", lake.route("int96"), lake.stage("int96", action))
+    overwrite_partitions(table.refresh(), sales(2))
+    assert ids(lake.as_delta("int96")) == [2]
 
 
 def without_zones(folder):

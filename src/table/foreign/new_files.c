@@ -32,7 +32,7 @@ static status read_one(void *context, size_t index, struct diag *diag)
                     STR_ARG(str_cut(one->file.path, 300)));
     buf_init(&one->extra_names, &one->arena, SIZE_MAX);
     foreign_write_extra_names(&draft->columns.root, &footer.root, &one->extra_names);
-    TRY(foreign_partition_derive(&draft->table, &footer.file, &one->arena, diag, &one->file));
+    TRY(foreign_partition_derive(draft, &footer.file, one->stats, &one->arena, diag, &one->file));
     return parquet_metrics(&one->arena, &footer.file, &draft->plan, diag, &one->file);
 }
 
@@ -194,6 +194,9 @@ status foreign__add_here(struct foreign_snapshot *snapshot, const struct foreign
     ASSERT(snapshot->file_count < FOREIGN_BATCH);
     ASSERT(add->vector == NULL || snapshot->read_vector != NULL);
     TRY(describe(snapshot, add->key, add->size_bytes, add->values));
+    one->stats = STR("");
+    if (add->stats.size > 0 && draft->spec->id != draft->table.spec->id)
+        TRY(TEXT_COPY(&one->arena, one->stats, add->stats, draft->diag));
     one->is_known = known != NULL;
     one->has_old_times = add->has_old_times;
     if (known != NULL && !is_in_partition(known, &one->file))

@@ -116,9 +116,42 @@ static bool keeps_values(const struct table *table, const struct data_file *file
     return true;
 }
 
-status foreign_partition_derive(const struct table *table, const struct parquet_file *footer,
+/* The log cuts times to milliseconds, which changes no hour. Before 1973 some zones had offsets
+ * with seconds, which Spark has left out. */
+static void take_logged_times(const struct foreign_columns *columns, const struct spec_field *field,
+                              struct str text, struct arena *arena, struct foreign_span *span)
+{
+    enum { MICROS = 1000000, YEAR_1973_S = 94694400 };
+    const struct foreign_column *column =
+        foreign_child_with_id(&columns->root, field->source_id, 0);
+    const struct lake_transform transform = lake_transform_parse(field->transform);
+    const struct json *stats = NULL;
+    struct lake_value *const bounds[] = {&span->lower, &span->upper};
+    int64_t nulls = -1;
+    if (column == NULL || column->type.kind != SCHEMA_TIMESTAMPTZ || transform.kind < LAKE_YEAR ||
+        transform.kind > LAKE_HOUR || !is_ok(json_parse_document(arena, text, NULL, &stats)))
+        return;
+    for (size_t i = 0; i < COUNTOF(bounds); i++) {
+        struct lake_value time;
+        if (!json_as_str(
+                json_get_str(json_get(stats, i == 0 ? "minValues" : "maxValues"), column->physical),
+                &text) ||
+            lake_timestamp_parse(text, MICROS, false, &time.i64) || /* It names no zone. */
+            !lake_timestamp_parse(text, MICROS, true, &time.i64) ||
+            time.i64 / MICROS < YEAR_1973_S ||
+            !lake_transform_apply(&transform, column->type, &time, bounds[i]))
+            return;
+    }
+    (void)json_as_i64(json_get_str(json_get(stats, "nullCount"), column->physical), &nulls);
+    span->may_have_nulls &= nulls != 0;
+    span->is_bounded = true;
+}
+
+status foreign_partition_derive(const struct foreign_draft *draft,
+                                const struct parquet_file *footer, struct str stats,
                                 struct arena *arena, struct diag *diag, struct data_file *file)
 {
+    const struct table *table = &draft->table;
     const struct spec *spec = table->spec;
     struct data_file moved = *file, measured = *file;
     unsigned char *room = NULL;
@@ -136,7 +169,9 @@ status foreign_partition_derive(const struct table *table, const struct parquet_
         /* The table's own metrics may be cut short or turned off. */
         const struct metrics_column whole = {column->id, column->type, METRICS_BOUNDS};
         TRY(parquet_metrics(arena, footer, &(struct metrics_plan){&whole, 1}, diag, &measured));
-        const struct foreign_span span = foreign_span_of(table, field, &measured);
+        struct foreign_span span = foreign_span_of(table, field, &measured);
+        if (span.may_have_values && !span.is_bounded)
+            take_logged_times(&draft->columns, field, stats, arena, &span);
         if (span.may_have_values && (span.may_have_nulls || !is_one_value(&span)))
             return OK;
         moved.partition[i] = (struct avro_datum){AVRO_DATUM_NULL, field->field_id};
