@@ -35,6 +35,7 @@ def test_iceberg_writes_a_mapped_table():
     lake = shared()
     lake.by_path("mapped", rows(1), {MODE: "name"})
     table = lake.adopt("mapped")
+    assert files.below(f"{lake.folder('mapped')}/_delta_log/_staged_commits")  # Spark needs it.
     lake.agree("mapped")
     table.append(rows(2))
     lake.sql("INSERT INTO lake.ns.mapped VALUES (3, 'x')")

@@ -303,8 +303,15 @@ static status publish_now(struct delta_job *job, uint64_t *out_bytes)
     struct str location =
         delta_log_file(job->store->location, job->state.version, ".json", job->arena);
     status put = delta__store_text(job, location, out_bytes);
+    if (is_ok(put)) {
+        TRY(job->store->keep(job->store, job->diag));
+        /* On a file system, Spark's first commit fails unless this file has made its folder. */
+        return foreign_put(job->store,
+                           delta_staged_file(job->store->location, job->name, job->arena),
+                           buf_view(&job->text), job->diag);
+    }
     if (put.code != STATUS_ALREADY_EXISTS)
-        return is_ok(put) ? job->store->keep(job->store, job->diag) : put;
+        return put;
     diag_reset(job->diag);
     return FAIL(job->diag, COMMIT_FAILED, "a writer by path has just made version %" PRId64,
                 job->state.version);
