@@ -79,6 +79,7 @@ def test_a_published_table_is_mapped_on_request():
         lake.set("asked", {MODE: "name"})
     lake.set("asked", {"delta-log.enabled": "false"})
     lake.table("asked").update_schema().rename_column("label", "title").commit()
+    lake.table("asked").update_schema().add_column("later", LongType()).commit()
     lake.set("asked", both.ON)
     lake.rewrite("asked")
     assert sorted(lake.as_delta("asked")["title"].to_pylist()) == ["n1", "n2"]

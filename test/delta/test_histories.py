@@ -149,7 +149,8 @@ def pipeline(lake):
 
         def append(one):
             kafka.produce("t", [json.dumps({"id": one})])
-            until(lambda: one in ids(lake.as_delta("t")), "the pipeline commits", 120)
+            until(lambda: one in lake.as_delta("t").to_pydict().get("id", ()),
+                  "the pipeline commits", 120)
         yield append, None, 1
     finally:
         kafka.kill()
@@ -166,3 +167,14 @@ def test_with_spark_and_a_pipeline():
             return history.run(lake, {
                 **writers_of(lake), "pipeline": piped, "Spark": in_sql(session.sql, "lake.ns.t"),
                 "Spark as Iceberg": in_sql(session.sql, "ice.ns.t")})
+
+
+def test_a_pipeline_adds_columns_under_their_physical_names():
+    if not runner.ALL:
+        raise runner.Skip("it needs Kafka, and runs with --all")
+    with start(is_production=False) as lake:
+        lake.by_path("t", pa.table({"other": [1]}), {"delta.columnMapping.mode": "name"})
+        lake.adopt("t")
+        with pipeline(lake) as (append, *_):
+            append(7)
+        assert lake.table("t").properties["delta.columnMapping.mode"] == "name"

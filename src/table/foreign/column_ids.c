@@ -103,7 +103,11 @@ static status bind_known(struct binder *binder, struct foreign_column *parent)
         const struct known *known = parent->id < 0 ? NULL : id_set_find(&binder->names, name);
         if (known == NULL && !binder->is_mapped)
             known = find_respelled(binder, parent, i);
-        bool is_taken = id_set_find(&binder->owners, id_key(column->given_id)) != NULL;
+        if (binding->has_given_ids && known != NULL && column->given_id != 0 &&
+            known->id != column->given_id)
+            known = NULL;
+        bool is_taken = !binding->has_given_ids &&
+                        id_set_find(&binder->owners, id_key(column->given_id)) != NULL;
         if (column->given_id > FOREIGN_ID_MAX)
             return FAIL(binder->diag, ILLEGAL_ARGUMENT, "a column has an id above %d",
                         FOREIGN_ID_MAX);

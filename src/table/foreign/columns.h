@@ -75,7 +75,8 @@ struct foreign_binding {
     const struct schema *schema; /* Iceberg's current one; NULL: the table is new */
     const struct json *mapping;  /* its name mapping; may be NULL */
     int32_t last_column_id;      /* rises with new columns */
-    bool has_other_ids;          /* the failure: column mapping contradicts the known ids */
+    bool has_given_ids; /* Column mapping has its ids from `schema`, so they overrule the names. */
+    bool has_other_ids; /* the failure: column mapping contradicts the known ids */
 };
 /* Gives each column its id. ILLEGAL_ARGUMENT, NOMEM. */
 status foreign_columns_bind(struct foreign_columns *columns, struct foreign_binding *binding,

@@ -81,6 +81,7 @@ struct str table_new_file(const struct table *table, struct str partition, struc
  * stored_names.c: Delta's column mapping gives columns other names in files than in the schema. Its
  * readers find them by these names. The name mapping has them.
  */
+#define TABLE_NEW_STORED_NAME "col-%d" /* of a column that an Iceberg commit adds, with its id */
 /* The first level of that mapping; NULL: files have the names of the schema. INVALID, NOMEM. */
 status table_stored_names(const struct table *table, struct arena *arena, struct diag *diag,
                           const struct json **out);

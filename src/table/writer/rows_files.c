@@ -21,6 +21,7 @@ struct finisher {
     char uuid[UUID_TEXT_SIZE];
     struct rows_file *files;
     size_t file_count;
+    bool has_stored_names;
 };
 
 /* --- the schema --- */
@@ -55,8 +56,8 @@ static status plan_metrics(struct finisher *f, struct str grown)
                                f->batch->sort_order, f->diag, &f->plan);
 }
 
-static void list_fields(struct finisher *f, const struct rows_node *node, struct str name,
-                        const struct json *stored_names)
+static status list_fields(struct finisher *f, const struct rows_node *node, struct str name,
+                          const struct json *stored_names)
 {
     struct parquet_field *field = &f->fields[f->field_count++];
     *field = (struct parquet_field){name, node->id, node->type, node->is_required, 0};
@@ -67,8 +68,12 @@ static void list_fields(struct finisher *f, const struct rows_node *node, struct
         const struct rows_node *child = node->children[i];
         name = child->name;
         const struct json *below = table_stored_name(stored_names, child->id, &name);
-        list_fields(f, child, name, below);
+        if (f->has_stored_names && node->type.kind == SCHEMA_STRUCT &&
+            child->id > f->batch->options.metadata->last_column_id)
+            TRY(TEXT_PRINTF(f->arena, name, f->diag, TABLE_NEW_STORED_NAME, child->id));
+        TRY(list_fields(f, child, name, below));
     }
+    return OK;
 }
 
 /* --- files --- */
@@ -195,7 +200,8 @@ status rows__make_files(struct rows_batch *batch, struct uuid uuid, struct diag 
     uuid_format(uuid, f.uuid);
     const struct json *stored_names = NULL;
     TRY(table_stored_names(batch->options.metadata, f.arena, diag, &stored_names));
-    list_fields(&f, batch->schema.root, batch->schema.root->name, stored_names);
+    f.has_stored_names = stored_names != NULL;
+    TRY(list_fields(&f, batch->schema.root, batch->schema.root->name, stored_names));
     ASSERT(f.field_count <= batch->schema.node_count + 1);
     if (batch->is_grown)
         TRY(write_schema(&f, &schema));

@@ -130,6 +130,7 @@ status delta__define_table(struct delta_job *job)
                                                                             : table->properties};
     if (!job->has_mapping || !is_first || was_mapped)
         TRY(foreign_mapping_of(&named, job->arena, job->diag, &binding.mapping));
+    binding.has_given_ids = is_first;
     TRY(foreign_columns_bind(&job->columns, &binding, job->store->allocator, job->diag));
     return check_spec(job);
 }

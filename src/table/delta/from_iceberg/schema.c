@@ -162,7 +162,7 @@ static status choose_physical(struct delta_job *job, const struct schema_field *
         return refuse(job, field,
                       "has the id of a dropped column, whose values old files still have. Add it "
                       "with a Delta client");
-    return TEXT_PRINTF(job->arena, *out, job->diag, "col-%d", field->id);
+    return TEXT_PRINTF(job->arena, *out, job->diag, TABLE_NEW_STORED_NAME, field->id);
 }
 
 static status write_metadata(struct delta_job *job, const struct json *json,
