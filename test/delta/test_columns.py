@@ -133,6 +133,28 @@ def test_old_files_are_not_read_with_a_replaced_type():
         lake.table("scaled").manage_snapshots().create_branch(first, "b").commit()
 
 
+def test_a_name_that_a_replace_has_dropped_comes_back():
+    lake = shared()
+    old, = (each["add"] for each in both.actions(lake.by_path("revived", rows(1)), 0)
+            if "add" in each)
+    first = lake.adopt("revived").current_snapshot().snapshot_id
+    definition, = lake.newest("revived", "metaData")
+    lake.table("revived").manage_snapshots().create_branch(first, "b").commit()
+    kept, dropped = json.loads(definition["schemaString"])["fields"]
+
+    def replace(fields, *actions):
+        definition["schemaString"] = json.dumps({"type": "struct", "fields": fields})
+        lake.call("POST", lake.route("revived"),
+                  lake.stage("revived", {"metaData": definition}, *actions))
+    replace([kept], {"remove": old})
+    with refused("the branch b"):
+        replace([kept, dropped | {"type": "long"}])
+    lake.table("revived").update_schema().add_column("name", StringType()).commit()
+    assert lines(lake.as_iceberg("revived", first)) == lines(rows(1))
+    lake.table("revived").manage_snapshots().rollback_to_snapshot(first).commit()
+    assert lake.agree("revived")["name"].to_pylist() == [None]
+
+
 def test_the_mode_counts_only_with_the_feature():
     lake = shared()
     both.redefine(lake.by_path("unmapped", rows(1)), {MODE: "name"})

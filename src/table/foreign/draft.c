@@ -61,6 +61,26 @@ static status use_schema(struct foreign_draft *draft, const struct schema *schem
     return json_parse_buf(&all, draft->diag, &table->schemas);
 }
 
+/* A name keeps its id, so a column that comes back may have had another type. */
+static status check_revived(struct foreign_draft *draft, const struct schema *schema)
+{
+    const struct table *table = &draft->table;
+    const struct json *json;
+    bool revives = false;
+    for (size_t i = 0; draft->is_checked && table->schema != NULL && i < schema_field_count(schema);
+         i++) {
+        int32_t id = schema_field_at(schema, i)->id;
+        revives |= id <= table->last_column_id && schema_field_by_id(table->schema, id) == NULL;
+    }
+    for (struct json_iter iter = json_iter(table->schemas);
+         revives && json_next(&iter, NULL, &json);) {
+        struct schema *old;
+        TRY(schema_parse(draft->arena, json, draft->diag, &old));
+        draft->changes_types |= !lake_types_only_widen(old, schema);
+    }
+    return OK;
+}
+
 static status define_schema(struct foreign_draft *draft, bool *out_is_new)
 {
     struct table *table = &draft->table;
@@ -81,6 +101,7 @@ static status define_schema(struct foreign_draft *draft, bool *out_is_new)
         return OK;
     if (table->schema != NULL && !lake_types_only_widen(table->schema, schema))
         *out_is_new = draft->changes_types = true;
+    TRY(check_revived(draft, schema));
     return use_schema(draft, schema);
 }
 

@@ -8,6 +8,7 @@
  */
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/settings.h"
+#include "table/foreign/draft.h"
 
 enum { NAME_SHOWN = 100 };
 
@@ -297,12 +298,32 @@ static bool is_read_alike(const struct delta_job *job, const struct schema_field
             job->request->from == DELTA_CLOSED);
 }
 
-static const char *name_defect_of(const struct delta_job *job, const struct schema *before,
-                                  const struct schema_field *field)
+static const struct json *mapping_below(const struct schema *schema, const struct json *mapping,
+                                        int32_t id)
+{
+    const struct schema_field *field = id < 0 ? NULL : schema_field_by_id(schema, id);
+    struct str name;
+    return field == NULL
+               ? mapping
+               : table_stored_name(mapping_below(schema, mapping, field->parent_id), id, &name);
+}
+
+/* The name mapping also knows the columns that Delta's writers have dropped. */
+static bool has_taken_name(const struct delta_job *job, const struct json *mapping,
+                           const struct schema_field *field)
+{
+    int32_t id = foreign_mapped_id(
+        mapping_below(job->request->table->schema, mapping, field->parent_id), field->name);
+    return id != 0 && id != field->id;
+}
+
+static const char *name_defect_of(const struct delta_job *job, const struct json *mapping,
+                                  const struct schema *before, const struct schema_field *field)
 {
     const struct schema_field *old = schema_field_by_id(before, field->id);
     if (old == NULL)
         return field_named(before, field->full_name) != NULL ||
+                       has_taken_name(job, mapping, field) ||
                        delta_is_former(&job->state, field->full_name)
                    ? "has the name of a dropped column, and Delta's readers would show its old "
                      "values"
@@ -324,10 +345,15 @@ static status note_defect(struct delta_job *job, const struct schema_field *fiel
 status delta__compare_schemas(struct delta_job *job)
 {
     const struct schema *before = job->request->schema, *after = job->request->table->schema;
+    const struct json *mapping = NULL;
+    if (job->request->from == DELTA_BY_CATALOG)
+        TRY(foreign_mapping_of(&(struct table){.properties = job->request->properties}, job->arena,
+                               job->diag, &mapping));
     for (size_t i = 0; i < schema_field_count(after); i++) {
         const struct schema_field *field = schema_field_at(after, i);
         const struct schema_field *old = schema_field_by_id(before, field->id);
-        TRY(note_defect(job, field, name_defect_of(job, before, field), &job->name_defect));
+        TRY(note_defect(job, field, name_defect_of(job, mapping, before, field),
+                        &job->name_defect));
         if (old != NULL && (!is_read_alike(job, old, field) || old->parent_id != field->parent_id))
             TRY(note_defect(job, field, "cannot change to this type in Delta",
                             &job->schema_defect));
