@@ -158,7 +158,10 @@ class Drawn:
         name, lake = self.name, self.lake
         yield "deltalake", lake.as_delta(name, version)
         if version is None or snapshot:
-            yield "PyIceberg", lake.as_iceberg(name, snapshot)
+            try:
+                yield "PyIceberg", lake.as_iceberg(name, snapshot)
+            except pa.ArrowNotImplementedError as error:  # It applies deletes with a filter.
+                assert "string_view" in str(error) and "deltalake" in self.story, error
         if version is not None:
             return
         yield "DuckDB as Iceberg", lake.sql(f"FROM lake.ns.{name}")

@@ -99,18 +99,18 @@ def test_a_new_column_does_not_get_the_id_of_a_dropped_one():
 
 def test_a_restore_gives_a_column_its_old_id():
     lake = shared()
-    lake.by_path("back", rows(1))
-    lake.adopt("back")
-    before, = lake.newest("back", "metaData")
-    lake.table("back").append(rows(2))
+    lake.by_path("undo", rows(1))
+    lake.adopt("undo")
+    before, = lake.newest("undo", "metaData")
+    lake.table("undo").append(rows(2))
     for adds_again in (False, True):
-        lake.table("back").update_schema().delete_column("name").commit()
+        lake.table("undo").update_schema().delete_column("name").commit()
         if adds_again:
-            lake.table("back").update_schema().add_column("name", StringType()).commit()
-        lake.call("POST", lake.route("back"),
-                  lake.stage("back", {"metaData": before}, info={"operation": "RESTORE"}))
-        first = lake.as_iceberg("back", lake.table("back").history()[0].snapshot_id)
-        assert lines(first) == lines(rows(1)) and lines(lake.agree("back")) == lines(rows(1, 2))
+            lake.table("undo").update_schema().add_column("name", StringType()).commit()
+        lake.call("POST", lake.route("undo"),
+                  lake.stage("undo", {"metaData": before}, info={"operation": "RESTORE"}))
+        first = lake.as_iceberg("undo", lake.table("undo").history()[0].snapshot_id)
+        assert lines(first) == lines(rows(1)) and lines(lake.agree("undo")) == lines(rows(1, 2))
 
 
 def test_old_files_are_not_read_with_a_replaced_type():
@@ -135,24 +135,24 @@ def test_old_files_are_not_read_with_a_replaced_type():
 
 def test_a_name_that_a_replace_has_dropped_comes_back():
     lake = shared()
-    old, = (each["add"] for each in both.actions(lake.by_path("revived", rows(1)), 0)
+    old, = (each["add"] for each in both.actions(lake.by_path("reused", rows(1)), 0)
             if "add" in each)
-    first = lake.adopt("revived").current_snapshot().snapshot_id
-    definition, = lake.newest("revived", "metaData")
-    lake.table("revived").manage_snapshots().create_branch(first, "b").commit()
+    first = lake.adopt("reused").current_snapshot().snapshot_id
+    definition, = lake.newest("reused", "metaData")
+    lake.table("reused").manage_snapshots().create_branch(first, "b").commit()
     kept, dropped = json.loads(definition["schemaString"])["fields"]
 
     def replace(fields, *actions):
         definition["schemaString"] = json.dumps({"type": "struct", "fields": fields})
-        lake.call("POST", lake.route("revived"),
-                  lake.stage("revived", {"metaData": definition}, *actions))
+        lake.call("POST", lake.route("reused"),
+                  lake.stage("reused", {"metaData": definition}, *actions))
     replace([kept], {"remove": old})
     with refused("the branch b"):
         replace([kept, dropped | {"type": "long"}])
-    lake.table("revived").update_schema().add_column("name", StringType()).commit()
-    assert lines(lake.as_iceberg("revived", first)) == lines(rows(1))
-    lake.table("revived").manage_snapshots().rollback_to_snapshot(first).commit()
-    assert lake.agree("revived")["name"].to_pylist() == [None]
+    lake.table("reused").update_schema().add_column("name", StringType()).commit()
+    assert lines(lake.as_iceberg("reused", first)) == lines(rows(1))
+    lake.table("reused").manage_snapshots().rollback_to_snapshot(first).commit()
+    assert lake.agree("reused")["name"].to_pylist() == [None]
 
 
 def test_the_mode_counts_only_with_the_feature():
@@ -181,15 +181,15 @@ def test_lengths_are_checked():
     def row(name="ab", inner="c", day="1"):
         return pa.table({"name": [name], "s": [{"string": "free text", "b": [inner]}],
                          "day": [day]})
-    both.redefine(lake.by_path("short", row(), partition_by=["day"]), **{
+    both.redefine(lake.by_path("texts", row(), partition_by=["day"]), **{
         column: {"__CHAR_VARCHAR_TYPE_STRING": kind} for column, kind in (
             ("name", "varchar(3)"), ("day", "char(1)"),
             ("s", "struct<string:string,b:array<varchar(2)>>"))})
-    lake.adopt("short").append(row("äöü", "cd"))
+    lake.adopt("texts").append(row("äöü", "cd"))
     for long in (row(name="abcd"), row(inner="cde"), row(day="12")):
         with refused("holds at most"):
-            lake.table("short").append(long)
-    assert len(lake.agree("short")) == 2
+            lake.table("texts").append(long)
+    assert len(lake.agree("texts")) == 2
 
 
 def test_a_void_column_is_left_out():

@@ -83,15 +83,15 @@ def test_a_widening_is_recorded():
 def test_row_tracking():
     lake = shared()
     features = ["rowTracking", "domainMetadata"]
-    both.redefine(lake.by_path("suspended", rows(1)), {"delta.rowTrackingSuspended": "true"}, features)
-    lake.adopt("suspended").append(rows(2))
-    assert "baseRowId" not in lake.newest("suspended", "add")[0]
-    both.redefine(lake.by_path("preserved", rows(1)), {"delta.enableRowTracking": "true"}, features)
-    table = lake.adopt("preserved")
+    both.redefine(lake.by_path("no_ids", rows(1)), {"delta.rowTrackingSuspended": "true"}, features)
+    lake.adopt("no_ids").append(rows(2))
+    assert "baseRowId" not in lake.newest("no_ids", "add")[0]
+    both.redefine(lake.by_path("ids_on", rows(1)), {"delta.enableRowTracking": "true"}, features)
+    table = lake.adopt("ids_on")
     for change, kept in ((lambda: table.append(rows(2, 3)), "true"),
                          (lambda: table.delete("id = 2"), "false")):
         change()
-        assert lake.newest("preserved", "commitInfo")[0]["tags"]["delta.rowTracking.preserved"] == kept
+        assert lake.newest("ids_on", "commitInfo")[0]["tags"]["delta.rowTracking.preserved"] == kept
 
 
 def test_uniform():
@@ -111,10 +111,10 @@ def test_uniform():
 
 def test_a_release_keeps_the_tables_own_vacuum_check():
     lake = shared()
-    both.redefine(lake.by_path("checked", rows(1)), readers=["vacuumProtocolCheck"])
-    lake.adopt("checked")
-    lake.tarn("table", "release", "ns.checked")
-    assert lake.delta("checked").protocol().reader_features == ["vacuumProtocolCheck"]
+    both.redefine(lake.by_path("vacuum_check", rows(1)), readers=["vacuumProtocolCheck"])
+    lake.adopt("vacuum_check")
+    lake.tarn("table", "release", "ns.vacuum_check")
+    assert lake.delta("vacuum_check").protocol().reader_features == ["vacuumProtocolCheck"]
 
 
 def test_a_checkpoint_keeps_statistics_that_are_structs():
@@ -137,12 +137,12 @@ def test_a_checkpoint_keeps_statistics_that_are_structs():
 
 def test_a_cut_checkpoint_is_passed_over():
     lake = shared()
-    folder = lake.by_path("cut", rows(1))
+    folder = lake.by_path("half_written", rows(1))
     both.write_at(folder, rows(2), mode="append")
     both.delta_at(folder).create_checkpoint()
     files.truncate(f"{folder}/_delta_log/{1:020}.checkpoint.parquet", 100)
-    lake.register("cut")
-    assert ids(lake.as_iceberg("cut")) == [1, 2]
+    lake.register("half_written")
+    assert ids(lake.as_iceberg("half_written")) == [1, 2]
 
 
 def test_a_recreated_log_without_times_is_noticed():

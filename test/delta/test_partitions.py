@@ -71,14 +71,14 @@ def without_zones(folder):
 def test_a_compaction_keeps_the_spelling_of_values():
     lake = shared()
     data = pa.concat_tables([sales(1, shop=""), sales(2, shop=None)])
-    without_zones(lake.by_path("spelled", data, partition_by=["at", "shop"]))
-    lake.adopt("spelled")
-    assert lines(lake.as_iceberg("spelled")) == lines(data)
-    lake.rewrite("spelled")
+    without_zones(lake.by_path("as_is", data, partition_by=["at", "shop"]))
+    lake.adopt("as_is")
+    assert lines(lake.as_iceberg("as_is")) == lines(data)
+    lake.rewrite("as_is")
     added, removed = ({frozenset(each["partitionValues"].items())
-                       for each in lake.newest("spelled", kind)} for kind in ("add", "remove"))
+                       for each in lake.newest("as_is", kind)} for kind in ("add", "remove"))
     assert added == removed and len(added) == 2
-    assert lines(lake.as_delta("spelled")) == lines(lake.sql("FROM lake.ns.spelled")) == lines(data)
+    assert lines(lake.as_delta("as_is")) == lines(lake.sql("FROM lake.ns.as_is")) == lines(data)
 
 
 def test_times_with_and_without_a_zone_are_not_merged():
