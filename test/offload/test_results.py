@@ -127,3 +127,13 @@ def test_the_name_mapping_has_the_columns_of_all_parts():
             until_tasks(lake, "import-part", "running")
         running.result()
         assert ids(lake.as_iceberg("t")) == list(range(61))
+
+
+def test_a_history_does_not_read_each_manifest_for_each_version():
+    with watched() as lake:
+        for each in range(12):
+            lake.by_path("t", rows(each), mode="append")
+        register(lake, "t")
+        reads = [each.path for each in lake.store.exchanges
+                 if each.method == "GET" and each.path.endswith("-m0.avro")]
+        assert until_tasks(lake, "import-table") and len(reads) <= 2 * len(set(reads))

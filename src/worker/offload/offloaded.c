@@ -5,6 +5,7 @@
  * Such a task is never parked. It is done if the leader got a result or a refusal, and it is tried
  * again after a passing failure. In all other cases it is cancelled, and its log says why.
  */
+#include "io/catalog/body_cache.h"
 #include "io/offload/foreign.h"
 #include "worker/offload/import_parts.h"
 #include "worker/offload/link.h"
@@ -101,8 +102,12 @@ static status work_off(struct job *job, enum jobs_kind_id id)
                                          work->folder, .part = json_text(task->input, "file")});
     else
         TRY(leader_link_fetch_plan(&job->link, work->store, work->diag, &plan));
-    if (id == JOBS_KIND_IMPORT)
+    if (id == JOBS_KIND_IMPORT) {
+        /* Without it, each version would read all earlier manifests (table/foreign/locate.h). */
+        enum { CACHE_BYTES = 256 << 20 };
+        TRY(body_cache_create(CACHE_BYTES, work->diag, &work->cache));
         work->helpers = import_parts_init(&job->parts, task, work, job->link.brief.part_files);
+    }
     worker_task_log(task, LOG_INFO, "%s %.*s", job->kind->phase,
                     STR_ARG(work->source.size > 0 ? work->source : work->folder));
     buf_init(&job->result, task->arena, SIZE_MAX);
@@ -181,6 +186,7 @@ status worker_run_offloaded(struct worker_task *task, struct diag *diag)
     job.alive_ns = task->env->ops->monotonic_ns(task->env);
     status result = work_off(&job, id);
     object_store_close(job.work.store);
+    body_cache_destroy(job.work.cache);
     if (id == JOBS_KIND_COPY)
         free_folder(&job);
     if (job.is_stopped) {
