@@ -117,3 +117,20 @@ def test_an_overwrite_of_the_same_size_and_second_stops_the_rename():
                                 lambda: rename(lake.hive_port, "a", "b")) as running:
             files.write(f"{lake.root}/ns/a/0", "1,new")
         assert "changed while they were copied" in running.exception().message
+
+
+def test_a_file_that_comes_just_after_the_commit_stays():
+    with watched(workers=0) as lake:
+        write_hive(lake, "a", 1)
+        hive, late = door.client(lake.hive_port), f"{lake.root}/ns/a/late"
+        between, written = lake.store.between, []
+
+        def write_before_the_cleanup(asked, ask):
+            if "list-type" in asked.path and not written and hive.get_all_tables("ns") == ["b"]:
+                written.append(files.write(late, "row"))
+            return between(asked, ask)
+        lake.store.between = write_before_the_cleanup
+        time.sleep(1 - time.time() % 1)
+        files.write(f"{lake.root}/ns/a/early", "row")
+        rename(lake.hive_port, "a", "b")
+        assert written and files.exists(late)

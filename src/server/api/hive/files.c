@@ -7,6 +7,7 @@
  * the call finishes its leftovers. After a crash at any step the table has all its files at the
  * place that the catalog names, and the leader deletes the others.
  */
+#include "io/env/thread.h"
 #include "server/api/hive/hive_call.h"
 #include "server/background/offload/copy_guard.h"
 
@@ -132,6 +133,21 @@ static status look_at_source(struct hive_call *self, struct catalog_leftover *ol
                  STR_ARG(str_cut(walk.holder, 150)));
 }
 
+/* A cloud's listing has whole seconds. A file that is written after the last look must have a later
+ * time than all copied ones, or it would be deleted with them. */
+static status await_next_second(struct hive_call *self, uint64_t newest_ms)
+{
+    enum { SECOND_MS = 1000, CLOCKS_APART_MS = 5000 };
+    struct env *env = self->call.api->env;
+
+    if (str_starts(self->warehouse.location, STR("file:")) ||
+        newest_ms + CLOCKS_APART_MS < env->ops->wall_ns(env) / 1000000)
+        return OK;
+    hive__pause(self);
+    thread_pause_ms(SECOND_MS);
+    return hive__resume(self, OK);
+}
+
 static status copy_and_submit(struct hive_call *self, const struct catalog_request *request,
                               const struct catalog_request *change, struct catalog_leftover *old,
                               struct folder_summary seen)
@@ -142,6 +158,7 @@ static status copy_and_submit(struct hive_call *self, const struct catalog_reque
     ASSERT(str_eq(self->hive.copies->source, old->folder));
     ASSERT(!catalog_hive_overlap(self->hive.copies->folder, old->folder));
     TRY(hive__walk(self, self->hive.copies->folder, &copied));
+    TRY(await_next_second(self, copied.found.newest_ms));
     TRY(look_at_source(self, old, &seen));
     if (seen.fingerprint != copied.found.fingerprint || seen.file_count != copied.found.copies)
         return THROW(self, 'O',
