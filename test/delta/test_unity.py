@@ -3,7 +3,7 @@
 
 import both
 import files
-from both import SHARED, UNITY, rows, shared
+from both import SHARED, UNITY
 from lake import refused
 
 
@@ -42,19 +42,3 @@ def test_keys_for_a_path_open_no_other_table():
         for folder in (taken, f"{taken}/data", f"{lake.root}/ns", lake.root, "s3://other/t",
                        files.write(f"{lake.root}/loose.csv", "secret")):
             assert "aws_temp_credentials" not in ask(user, folder), folder
-
-
-def test_the_etag_follows_the_definition():
-    lake = shared()
-    table = lake.create("etagged", SHARED)
-    etag = lake.call("GET", lake.route("etagged"))["metadata"]["etag"]
-
-    def commit():
-        body = lake.stage("etagged")
-        body["requirements"].append({"type": "assert-etag", "etag": etag})
-        lake.call("POST", lake.route("etagged"), body)
-    table.append(rows(1))
-    commit()
-    lake.set("etagged", {"delta.appendOnly": "true"})
-    with refused("UpdateRequirementConflictException"):
-        commit()

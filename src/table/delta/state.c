@@ -96,18 +96,6 @@ status delta_state_replay(struct foreign_store *store, const struct delta_segmen
     return OK;
 }
 
-status delta_state_etag(const struct delta_state *state, struct arena *arena, struct diag *diag,
-                        struct str *out)
-{
-    struct buf text;
-    buf_init(&text, arena, SIZE_MAX);
-    json_write(&text, state->protocol);
-    json_write(&text, state->metadata);
-    TRY(buf_finish(&text, "the definition of a Delta table", diag));
-    return TEXT_PRINTF(arena, *out, diag, "d%016llx",
-                       (unsigned long long)hash128(buf_view(&text), 0).low);
-}
-
 bool delta_is_former(const struct delta_state *state, struct str full_name)
 {
     const struct json *item;

@@ -45,9 +45,6 @@ static inline const struct json *delta_configuration(const struct delta_state *s
 {
     return json_get(state->metadata, "configuration");
 }
-/* A text that changes with the protocol and the metaData, and not with the rows. */
-status delta_state_etag(const struct delta_state *state, struct arena *arena, struct diag *diag,
-                        struct str *out);
 bool delta_is_former(const struct delta_state *state, struct str full_name);
 bool delta_is_on(const struct delta_state *state, const char *setting);
 

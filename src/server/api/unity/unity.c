@@ -105,9 +105,8 @@ static struct error_name error_of(const struct api_call *call, int http)
         return (struct error_name){409, "AlreadyExistsException", "ALREADY_EXISTS"};
     case STATUS_COMMIT_FAILED:
         return (struct error_name){409,
-                                   call->delta.misses_requirement
-                                       ? "UpdateRequirementConflictException"
-                                       : "CommitVersionConflictException",
+                                   call->delta.is_other_table ? "UpdateRequirementConflictException"
+                                                              : "CommitVersionConflictException",
                                    "ABORTED"};
     case STATUS_UNPROCESSABLE:
         return (struct error_name){400, "UnsupportedTableFormatException", "FAILED_PRECONDITION"};

@@ -131,9 +131,7 @@ static status take_commit(struct unity_call *self, const struct json *commit)
         struct str type = json_text(one, "type");
         if (str_is(type, "assert-table-uuid"))
             delta->uuid = json_text(one, "uuid");
-        else if (str_is(type, "assert-etag"))
-            delta->etag = json_text(one, "etag");
-        else
+        else if (!str_is(type, "assert-etag")) /* the version says more */
             return FAIL(diag, INVALID, "unknown requirement \"%.*s\"", STR_ARG(str_cut(type, 100)));
     }
     return delta->uuid.size > 0

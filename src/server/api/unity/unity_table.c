@@ -120,7 +120,8 @@ static status write_loaded(struct unity_call *self, const struct catalog_delta_l
     struct str etag;
 
     TRY(schema_of(log, self->call.exchange->arena, &self->call.diag, &schema));
-    TRY(delta_state_etag(&log->state, self->call.exchange->arena, &self->call.diag, &etag));
+    TRY(TEXT_PRINTF(self->call.exchange->arena, etag, &self->call.diag, "%" PRId64,
+                    log->state.version));
     jw_object(w);
     jw_put_object(w, "metadata");
     jw_put_str(w, "etag", etag);

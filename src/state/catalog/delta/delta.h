@@ -41,14 +41,13 @@ struct catalog_delta {
     /* A Delta client asks to ratify this version. The caller makes the request's body from it. */
     bool has_commit;
     struct delta_staged commit;
-    struct str etag;         /* that the client expects; may be empty */
-    bool misses_requirement; /* why it has failed: the table has another uuid or etag */
+    bool is_other_table; /* why it has failed: the table has another uuid */
 };
 
 /* --- between evaluations --- */
 
 struct catalog_delta_job {
-    struct catalog_delta *work;
+    const struct catalog_delta *work;
     struct catalog_delta_step *step;
     struct foreign_store *store; /* of the step's table */
     struct arena *scratch;

@@ -104,10 +104,10 @@ static status check_version(struct table_edit *edit, bool *out_had_happened)
     int64_t next = edit->base.delta_versions;
 
     ASSERT(work->has_commit && !edit->creating);
-    work->misses_requirement = !str_eq_nocase(work->uuid, edit->base.uuid);
-    if (work->misses_requirement && work->commit.version == 0)
+    work->is_other_table = !str_eq_nocase(work->uuid, edit->base.uuid);
+    if (work->is_other_table && work->commit.version == 0)
         return FAIL(diag, ALREADY_EXISTS, "Table already exists: %.*s", STR_ARG(name));
-    if (work->misses_requirement)
+    if (work->is_other_table)
         return FAIL(diag, COMMIT_FAILED, "The table %.*s has another uuid: it was replaced",
                     STR_ARG(name));
     TRY(was_ratified(edit, &work->commit, out_had_happened));

@@ -111,21 +111,6 @@ static status read_first_commit(const struct catalog_delta_job *job)
     return take_draft(job, &draft, &body, &made);
 }
 
-/* Release 0.4 gave out the version as the etag, and the commit's own version covers that. */
-static status check_etag(const struct catalog_delta_job *job)
-{
-    struct str expected = job->work->etag, etag;
-    uint64_t version = 0;
-    if (expected.size == 0 || str_to_u64(expected, &version))
-        return OK;
-    TRY(delta_state_etag(&job->step->request.state, job->scratch, job->diag, &etag));
-    if (str_eq(etag, expected))
-        return OK;
-    job->work->misses_requirement = true;
-    return FAIL(job->diag, COMMIT_FAILED,
-                "The table's definition has changed since its etag was read. Load it again");
-}
-
 static status read_commit(const struct catalog_delta_job *job)
 {
     const struct delta_request *request = &job->step->request;
@@ -146,7 +131,6 @@ static status read_commit(const struct catalog_delta_job *job)
     for (size_t i = 0; i < request->staged_count; i++)
         staged[i] = request->staged[i];
     staged[request->staged_count] = *commit;
-    TRY(check_etag(job));
     TRY(parse_table(job, &table));
     TRY(store->size(store, file, job->diag, &made.size_bytes));
     TRY(delta_draft_open(&draft, table, &request->state));
