@@ -120,12 +120,17 @@ def test_files_expire_by_what_is_in_them(target):
 @needs_node
 def test_it_happens_by_itself(target):
     """A commit to a table whose properties ask for it is enough, with the node's own worker."""
-    name, catalog = (target.namespace(), "t"), target.catalog()
-    table = catalog.create_table(name, SCHEMA, partition_spec=BY_DAY, properties={
-        "data-expire.enabled": "true", "data-expire.field": "day",
-        "data-expire.retention-time": "30d"})
-    table.append(days_ago(100, 0))
-    until(lambda: catalog.load_table(name).scan().to_arrow().num_rows == 2)
+    catalog, tables = target.catalog(), []
+    # The leader's notes of these two tables hash to the same slot.
+    for namespace in ("ns_92_d176910b", "ns_94_8b3afa5d"):
+        catalog.create_namespace(namespace)
+        tables.append(catalog.create_table(
+            (namespace, "t"), SCHEMA, partition_spec=BY_DAY, properties={
+                "data-expire.enabled": "true", "data-expire.field": "day",
+                "data-expire.retention-time": "30d"}))
+    for table in tables:
+        table.append(days_ago(100, 0))
+    until(lambda: all(table.refresh().scan().to_arrow().num_rows == 2 for table in tables))
 
 
 @needs_node

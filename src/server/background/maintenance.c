@@ -2,9 +2,9 @@
 /*
  * maintenance.c - checks tables that have changed, one by one.
  *
- * C1  For a commit this costs a hash of the table's name and one look into a small table of notes.
- *     If two tables share a slot there, one note is lost. The daily walk finds that table, or its
- *     next commit notes it again.
+ * C1  For a commit this costs a hash of the table's name and a look into a small table of notes.
+ *     If hundreds of tables change at once, a note may be lost. The daily walk finds that table, or
+ *     its next commit notes it again.
  * C2  The log entry that makes the tasks checks again what is due, and stores the decision. So a
  *     new leader does not decide again, and no task is made twice.
  * C3  If a table needs work that no worker of this version can do, nothing is decided.
@@ -29,7 +29,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
-enum { SLOTS = 1024, TABLES_AT_ONCE = 100, INPUT_BYTES = 8192 };
+enum { SLOTS = 1024, PROBES_MAX = 32, TABLES_AT_ONCE = 100, INPUT_BYTES = 8192 };
 enum { TASKS_AT_ONCE = 256 };
 static const uint64_t first_walk_ns = UINT64_C(60000000000);
 static const uint64_t day_ns = UINT64_C(86400) * 1000000000;
@@ -55,6 +55,18 @@ struct maintenance {
 
 /* --- notes --- */
 
+/* NULL: the table has a note already, or its note is dropped for lack of room (C1). */
+static struct slot *free_slot(struct maintenance *maintenance, uint64_t hash)
+{
+    for (size_t i = 0; i < PROBES_MAX; i++) {
+        struct slot *slot = &maintenance->slots[(hash / 2 + i) % SLOTS];
+        uint64_t there = atomic_load(&slot->hash);
+        if (there == 0 || there == hash)
+            return there == 0 ? slot : NULL;
+    }
+    return NULL;
+}
+
 void maintenance_note(struct maintenance *maintenance, const struct catalog_commit *commit)
 {
     struct arena arena;
@@ -62,16 +74,15 @@ void maintenance_note(struct maintenance *maintenance, const struct catalog_comm
     if (maintenance == NULL)
         return;
     uint64_t hash = command_table_hash(commit->warehouse, &commit->ident);
-    struct slot *slot = &maintenance->slots[hash / 2 % SLOTS];
-    /* Drop the note if the slot is taken, since the daily walk finds the table anyway (C1). */
-    if (atomic_load(&slot->hash) != 0)
+    if (free_slot(maintenance, hash) == NULL)
         return;
     arena_init(&arena, allocator_heap(), INPUT_BYTES * 4);
     buf_init(&input, &arena, INPUT_BYTES);
     command_write_table(&input, commit->warehouse, &commit->ident);
     char *text = input.failed == STATUS_OK ? mem_alloc(input.size) : NULL;
     pthread_mutex_lock(&maintenance->loop.background.lock);
-    if (text != NULL && atomic_load(&slot->hash) == 0) {
+    struct slot *slot = free_slot(maintenance, hash);
+    if (text != NULL && slot != NULL) {
         memcpy(text, input.data, input.size);
         slot->input = (struct str){text, input.size};
         atomic_store(&slot->hash, hash);
