@@ -98,7 +98,7 @@ def test_a_killed_node_misses_nothing(target):
 
 @as_admin
 def test_what_is_no_webhook(target):
-    good = {"name": target.name("hook"), "url": "https://example.com/x"}
+    good = {"name": target.name("hook"), "url": "https://127.0.0.1:9/x"}
     for change in ({"url": "http://example.com/"}, {"url": "ftp://example.com/"},
                    {"url": "https://user@example.com/"}, {"url": "https://example.com/a b"},
                    {"name": "a/b"}, {"secret": "whsec_c2hvcnQ="}, {"secret": "short"},

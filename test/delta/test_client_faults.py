@@ -17,6 +17,7 @@ from both import rows
 from checksum import lines
 from lake import refused
 from pyiceberg.catalog.memory import InMemoryCatalog
+from pyiceberg.types import DoubleType
 
 
 def in_duckdb(folder):
@@ -98,3 +99,31 @@ def test_duckdb_cannot_map_the_names_in_deltalakes_maps():
     os.replace(theirs, file)
     with engines.duckdb_with(("httpfs", "avro", "iceberg")) as connection, refused("'key' of MAP"):
         connection.execute(f"FROM iceberg_scan('{table.metadata_location}')").fetchall()
+
+
+def test_duckdb_reads_an_empty_partition_value_as_null():
+    data = pa.table({"id": [1], "name": [""]})
+    both.write_at(folder := runner.scratch("tarn-fault-"), data, partition_by=["name"])
+    assert lines(both.query(both.delta_at(folder))) == lines(data)
+    assert in_duckdb(folder) == [(1, None)]
+
+
+def test_duckdb_misses_a_boundary_row_of_a_widened_float():
+    data = pa.table({"f": pa.array([0.1], pa.float32())})
+    pq.write_table(data, file := f"{runner.scratch('tarn-fault-')}/a.parquet")
+    table = iceberg_table_of(file, data.schema)
+    table.update_schema().update_column("f", DoubleType()).commit()
+    scan = f"FROM iceberg_scan('{table.metadata_location}')"
+    with engines.duckdb_with(("httpfs", "avro", "iceberg")) as connection:
+        assert connection.execute(scan).fetchone()[0] > 0.1
+        assert connection.execute(f"{scan} WHERE f > 0.1").fetchall() == []
+
+
+def test_pyiceberg_filters_an_old_snapshot_with_the_newest_schema():
+    pq.write_table(rows(1), file := f"{runner.scratch('tarn-fault-')}/a.parquet")
+    table = iceberg_table_of(file, rows().schema)
+    snapshot = table.current_snapshot().snapshot_id
+    with table.update_schema(allow_incompatible_changes=True) as update:
+        update.update_column("id", DoubleType())
+    assert table.scan(snapshot_id=snapshot).to_arrow()["id"].to_pylist() == [1]
+    assert table.scan("id = 1", snapshot_id=snapshot).to_arrow().num_rows == 0

@@ -334,14 +334,15 @@ def test_old_dates_of_sparks_legacy_calendar_are_refused():
             lake.call("POST", lake.route(name), lake.stage(name, add))
 
 
-def test_old_times_of_int96_are_found_by_the_statistics():
+def test_old_times_of_int96_are_found_without_statistics():
     lake = shared()
-    for name, year in (("recent", 1950), ("victorian", 1850), ("medieval", 900)):
-        moment = datetime.datetime(year, 1, 1, tzinfo=datetime.UTC)
-        times = pa.table({"at": [moment]}, metadata={"org.apache.spark.legacyINT96": ""})
+    legacy, old = {"org.apache.spark.legacyINT96": ""}, {"org.apache.spark.version": "3.0.3"}
+    for name, year, marks in (("recent", 1950, legacy), ("victorian", 1850, old),
+                              ("medieval", 900, legacy)):
+        moments = [datetime.datetime(each, 1, 1, tzinfo=datetime.UTC) for each in (2000, year)]
+        times = pa.table({"at": [None, *moments]}, metadata=marks)
         lake.create(name, SHARED, times.schema)
-        add = lake.add_action(name, times, use_deprecated_int96_timestamps=True)
-        add["add"]["stats"] = json.dumps({"minValues": {"at": moment.isoformat()}})
+        add = lake.add_action(name, times, use_deprecated_int96_timestamps=True, row_group_size=2)
         with refused("legacy calendar") if year < 1900 else contextlib.nullcontext():
             lake.call("POST", lake.route(name), lake.stage(name, add))
 

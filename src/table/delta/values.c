@@ -277,16 +277,3 @@ status delta_check_narrow(const struct foreign_column *parent, const struct data
     }
     return OK;
 }
-
-bool delta_stats_have_old_times(struct str stats)
-{
-    const size_t size = strlen(":\"1899-12-31T");
-    uint64_t year = 0;
-    for (size_t i = 0; i + size <= stats.size; i++) {
-        const char *at = stats.data + i;
-        if (at[size - 1] == 'T' && at[1] == '"' && at[6] == '-' && at[9] == '-' &&
-            str_to_u64((struct str){at + 2, 4}, &year) && year < 1900)
-            return true;
-    }
-    return false;
-}

@@ -30,5 +30,3 @@ void delta_stats_write(const struct foreign_columns *columns, const struct data_
 /* ILLEGAL_ARGUMENT: the file's bounds do not show that it fits the columns byte, short and void. */
 status delta_check_narrow(const struct foreign_column *parent, const struct data_file *file,
                           struct diag *diag);
-/* Whether a bound in the JSON of `stats` is a time before 1900. */
-bool delta_stats_have_old_times(struct str stats);

@@ -7,10 +7,11 @@
  */
 #include "table/foreign/footers.h"
 
+#include "table/foreign/calendar.h"
 #include "table/foreign/mapping.h"
-#include "table/parquet/format.h"
 
 struct check {
+    struct foreign_store *store;
     const struct foreign_columns *columns;
     struct foreign_footer *footer;
     struct parquet_column *leaves;
@@ -117,36 +118,6 @@ static bool is_widening(const struct parquet_column *leaf, struct lake_type to)
            (to.kind == SCHEMA_TIMESTAMP && has_type(leaf, SCHEMA_DATE));
 }
 
-static bool has_legacy_calendar(const struct parquet_file *file, bool is_int96)
-{
-    const char *mark =
-        is_int96 ? "org.apache.spark.legacyINT96" : "org.apache.spark.legacyDateTime";
-    const struct thrift_value *pairs = thrift_field(&file->footer, FILE_KEY_VALUES, THRIFT_LIST);
-    for (size_t i = 0; pairs != NULL && pairs->element == THRIFT_STRUCT && i < pairs->count; i++)
-        if (str_is(thrift_str(&pairs->parts[i], 1), mark))
-            return true;
-    return false;
-}
-
-/* Spark's legacy calendar differs from all other readers' before these days. */
-static bool has_ancient_values(const struct parquet_file *file, size_t column)
-{
-    enum { GREGORIAN_DAY = -141427, YEAR_1900_DAY = -25567, DAY_S = 86400 };
-    const struct parquet_column *leaf = &file->columns[column];
-    for (size_t i = 0; i < file->row_group_count; i++) {
-        struct str lower = parquet_chunk(file, i, column).lower;
-        int32_t day = 0;
-        int64_t time = 0;
-        if (leaf->logical == PARQUET_DATE && lower.size == sizeof(day))
-            memcpy(&day, lower.data, sizeof(day));
-        if (leaf->logical == PARQUET_TIMESTAMP && lower.size == sizeof(time))
-            memcpy(&time, lower.data, sizeof(time));
-        if (day < GREGORIAN_DAY || time < (int64_t)YEAR_1900_DAY * DAY_S * leaf->units_per_second)
-            return true;
-    }
-    return false;
-}
-
 static status check_leaf(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node)
 {
@@ -166,9 +137,13 @@ static status check_leaf(const struct check *check, const struct foreign_column 
                   "way, see docs/delta-columns.md"
                 : "has a type that Iceberg cannot read as the table's. If the column was "
                   "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT);
-    bool is_int96 = leaf->physical == PARQUET_INT96;
-    if ((is_int96 ? check->footer->has_old_times : has_ancient_values(file, node->first_column)) &&
-        has_legacy_calendar(file, is_int96))
+    struct foreign_source source =
+        foreign_source_of(check->store, check->footer->location, check->footer->size_bytes);
+    bool is_shifted = false;
+    TRY(foreign_blame(foreign_has_shifted_dates(file, node, &source.base, check->store->allocator,
+                                                check->diag, &is_shifted),
+                      check->footer->location, check->diag));
+    if (is_shifted)
         return refuse(check, node,
                       "has old dates in Spark's legacy calendar, which other readers shift by "
                       "days. Rewrite the file with the rebase mode CORRECTED");
@@ -296,9 +271,12 @@ status foreign_footer_read(struct foreign_store *store, const struct foreign_col
     struct parquet_file *file = &footer->file;
     TRY(foreign_blame(open_file(store, footer, arena, diag), footer->location, diag));
     TRY(parquet_tree(file, arena, diag, &footer->root));
-    struct check check = {columns, footer,
+    struct check check = {store,
+                          columns,
+                          footer,
                           ARENA_ARRAY(arena, struct parquet_column, file->column_count + 1),
-                          has_ids(&footer->root), diag};
+                          has_ids(&footer->root),
+                          diag};
     if (check.leaves == NULL)
         return NO_MEMORY(diag);
     for (size_t i = 0; i < file->column_count; i++) {

@@ -15,7 +15,6 @@ struct foreign_footer {
     struct str location;
     uint64_t size_bytes; /* as the table has it; corrected unless `is_new` */
     bool is_new;         /* its writer is committing it, so all readers must get it right */
-    bool has_old_times;  /* the Delta log says so; a column of INT96 has no bounds */
     const struct avro_datum *partition; /* its values, for a table that `is_hive_style` */
     struct parquet_file file; /* the result: its columns have their ids in the table, or -1 */
     struct parquet_node root;

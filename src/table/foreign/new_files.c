@@ -19,7 +19,7 @@ static status read_one(void *context, size_t index, struct diag *diag)
     struct foreign_draft *draft = snapshot->draft;
     struct new_file *one = &snapshot->files[index];
     struct foreign_footer footer = {one->file.path, (uint64_t)one->file.size_bytes,
-                                    draft->is_checked, one->has_old_times, one->file.partition};
+                                    draft->is_checked, one->file.partition};
     if (one->vector != NULL)
         TRY(snapshot->read_vector(draft->store, one->vector, diag, &one->deleted));
     if (one->is_known)
@@ -198,7 +198,6 @@ status foreign__add_here(struct foreign_snapshot *snapshot, const struct foreign
     if (add->stats.size > 0 && draft->spec->id != draft->table.spec->id)
         TRY(TEXT_COPY(&one->arena, one->stats, add->stats, draft->diag));
     one->is_known = known != NULL;
-    one->has_old_times = add->has_old_times;
     if (known != NULL && !is_in_partition(known, &one->file))
         return FAIL(draft->diag, UNPROCESSABLE,
                     "the commit moves the file %.*s to another partition",

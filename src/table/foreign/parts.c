@@ -36,7 +36,6 @@ static void code_file(struct codec *codec, struct foreign_file *file)
     CODEC_NUMBER(codec, file->size_bytes);
     codec_json(codec, &file->values);
     codec_json(codec, &file->vector);
-    CODEC_NUMBER(codec, file->has_old_times);
 }
 
 static void code_result(struct codec *codec, struct snapshot_writer *writer,

@@ -30,7 +30,6 @@ struct foreign_snapshot {
         struct arena arena;
         struct data_file file;
         bool is_known; /* the table has it already, and it only gets a vector */
-        bool has_old_times;
         const struct json *vector;
         struct str stats;
         struct positions deleted;
@@ -67,8 +66,7 @@ struct foreign_file {
     const struct json *vector; /* for `read_vector`; NULL: no row is deleted */
     /* The table has the file already, as this. It must live until the snapshot is finished. */
     const struct data_file *known;
-    bool has_old_times; /* see struct foreign_footer */
-    struct str stats;   /* for foreign_partition_derive; may be empty */
+    struct str stats; /* for foreign_partition_derive; may be empty */
 };
 status foreign_snapshot_add(struct foreign_snapshot *snapshot, const struct foreign_file *add);
 /* Call it after the last file. */

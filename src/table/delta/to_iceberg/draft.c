@@ -59,14 +59,13 @@ status delta_snapshot_init(struct foreign_snapshot *snapshot, struct delta_draft
 status delta_snapshot_add(struct foreign_snapshot *snapshot, const struct delta_action *add,
                           const struct data_file *known)
 {
-    const struct foreign_file file = {
-        .key = add->key,
-        .size_bytes = json_i64_or(add->body, "size", 0),
-        .values = json_get(add->body, "partitionValues"),
-        .vector = add->vector,
-        .known = known,
-        .stats = add->vector == NULL ? delta_stats_of(add->body) : STR(""),
-        .has_old_times = delta_stats_have_old_times(delta_stats_of(add->body))};
+    const struct foreign_file file = {.key = add->key,
+                                      .size_bytes = json_i64_or(add->body, "size", 0),
+                                      .values = json_get(add->body, "partitionValues"),
+                                      .vector = add->vector,
+                                      .known = known,
+                                      .stats = add->vector == NULL ? delta_stats_of(add->body)
+                                                                   : STR("")};
     ASSERT(add->kind == DELTA_ADD);
     return foreign_snapshot_add(snapshot, &file);
 }
