@@ -89,3 +89,9 @@ def test_times_with_and_without_a_zone_are_not_merged():
         lake.rewrite("zones")
     lake.set("zones", {"delta-log.times-in-utc": "true"})
     assert lake.rewrite("zones")["added-data-files"] == 1
+
+
+def test_a_registration_warns_of_partition_times():
+    lake = shared()
+    without_zones(lake.by_path("warned", sales(1), partition_by=["at"]))
+    assert "no time zone are read as UTC" in lake.register("warned", with_notes=True)

@@ -129,6 +129,8 @@ struct import_run {
 status import_execute(struct import_run *run, struct diag *diag);
 /* import_report.c: prints the outcome of all items; returns the exit code. */
 int import_report(const struct import_run *run, const char *verb);
+/* What a user must know about a table that came from another format; empty: nothing. */
+struct str import_warning(struct arena *arena, const struct json *metadata);
 /* Writes the plan as a list that import reads. */
 status import_write_list(const struct import_plan *plan, const char *file, struct diag *diag);
 

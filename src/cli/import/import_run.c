@@ -223,6 +223,8 @@ static status import_one(struct worker *worker, struct import_item *item, struct
     TRY(name_parse_object(&worker->arena, item->target, diag, &name));
     if (!run->dry_run)
         TRY(send_register(worker, item, &name, false, diag, &reply));
+    if (reply.http == 200 && import_is_of_log(item->location))
+        *out_reason = import_warning(&worker->arena, json_get(reply.json, "metadata"));
     if (reply.http == 200)
         return OK;
     TRY(compare(worker, item, &name, diag, out, out_reason));

@@ -53,8 +53,16 @@ static int send_register(struct client *client, const struct name *name, enum ho
     struct long_request *progress = long_request_begin(cli, &client->remote, name);
     int exit_code = client_call(client, "POST", path, buf_view(&body), &reply);
     long_request_end(progress);
-    if (exit_code != CLI_OK || reply.status_code / 100 == 2)
+    if (exit_code != CLI_OK)
         return exit_code;
+    struct str warning = import_warning(cli->arena, json_get(reply.json, "metadata"));
+    if (warning.size > 0 && import_is_of_log(str_from(cli->args->words[1]))) {
+        fputs("warning: ", cli->err);
+        print_safe(cli->err, warning);
+        fputc('\n', cli->err);
+    }
+    if (reply.status_code / 100 == 2)
+        return CLI_OK;
     struct str why = json_text(json_get(reply.json, "error"), "message");
     if (out_needs_rewrite == NULL || !str_ends(why, STR(FOREIGN_REWRITE_HINT)))
         return verb_refused(client, "POST", path, &reply, name, NULL);
