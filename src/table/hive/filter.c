@@ -186,6 +186,8 @@ static status compare(struct parser *parser, size_t key, unsigned test, struct t
     const struct hive_filter_key *of = &parser->filter->keys[key];
     bool is_equality = test == EQUAL || test == (BELOW | ABOVE);
 
+    if (test == LIKE && parser->filter->is_for_tables)
+        TRY(hive_pattern_check(value.text, true, parser->diag));
     TRY(add(parser, test, list));
     struct hive_clause *clause = *list;
     clause->key = key;

@@ -7,6 +7,8 @@
 #include "base/percent.h"
 #include "table/hive/structs.h"
 
+#define ANY_CASE "(?i)" /* Hive 4.1's client begins its patterns with this. */
+
 enum { NAME_SIZE_MAX = 256 };
 
 static char lower(char c)
@@ -101,10 +103,28 @@ bool hive_pattern_matches(struct str pattern, struct str name)
 
 bool hive_like(struct str pattern, struct str text)
 {
-    static const struct wildcards sql = {{"%", 1}, '_'}, spark = {{".*", 2}, '.'};
+    static const struct wildcards sql = {{"%", 1}, '_'}, spark = {{".*", 2}, '.'},
+                                  any_case = {{".*", 2}, '.', true};
     bool is_sparks = pattern.size > 1 && memmem(pattern.data, pattern.size, ".*", 2) != NULL;
 
+    if (str_starts(pattern, STR(ANY_CASE)))
+        return matches(str_from_pos(pattern, strlen(ANY_CASE)), text, &any_case);
     return matches(pattern, text, is_sparks ? &spark : &sql);
+}
+
+status hive_pattern_check(struct str pattern, bool is_like, struct diag *diag)
+{
+    struct str unknown = is_like ? STR("[](){}?+^$\\|") : STR("[](){}?+^$\\%");
+
+    for (size_t i = is_like && str_starts(pattern, STR(ANY_CASE)) ? strlen(ANY_CASE) : 0;
+         i < pattern.size; i++)
+        if (str_find(unknown, pattern.data[i]) >= 0 ||
+            (is_like && pattern.data[i] == '*' && (i == 0 || pattern.data[i - 1] != '.')))
+            return FAIL(diag, INVALID,
+                        "tarn does not understand %c in the pattern %.*s. Use %s for any text, and "
+                        "a dot for any character",
+                        pattern.data[i], STR_ARG(str_cut(pattern, 200)), is_like ? ".*" : "*");
+    return OK;
 }
 
 /* --- partitions --- */

@@ -21,6 +21,8 @@ bool hive_is_valid_name(struct str name);
 bool hive_pattern_matches(struct str pattern, struct str name);
 /* SQL's LIKE. A pattern with `.*` is read as Spark means it: `.` is any character. */
 bool hive_like(struct str pattern, struct str text);
+/* INVALID: a pattern for names has parts of a regular expression that these two do not know. */
+status hive_pattern_check(struct str pattern, bool is_like, struct diag *diag);
 
 /* Appends "KEY=VALUE", after a slash unless `out` is empty. */
 void hive_name_append(struct buf *out, struct str key, struct str value);

@@ -69,6 +69,8 @@ bool hive_is_statistic(struct str parameter)
                                              "DO_NOT_UPDATE",
                                              "spark.sql.statistics.",
                                              "presto_query_id",
+                                             "presto_version",
+                                             "trino_version",
                                              "trino_query_id"};
 
     for (size_t i = 0; i < COUNTOF(beginnings); i++)
@@ -185,4 +187,84 @@ const char *hive_storage_defect(struct hive_value storage)
             hive_text(column, COLUMN_TYPE).data == NULL)
             return "a column has no name or no type";
     return NULL;
+}
+
+status hive_set_parameter(struct hive_value *ret_parent, int id, const char *key, struct str value,
+                          struct arena *arena, struct diag *diag)
+{
+    struct buf out;
+
+    buf_init(&out, arena, SIZE_MAX);
+    hive_put_fields(&out, *ret_parent, HIVE_BIT(id));
+    hive_put_map_with(&out, id, hive_field(*ret_parent, id, HIVE_MAP), key, value);
+    hive_put_end(&out);
+    *ret_parent = hive_struct_of(buf_view(&out));
+    return buf_finish(&out, "the parameters", diag);
+}
+
+/* --- comparing --- */
+
+bool hive_is_none(struct hive_value value)
+{
+    struct hive_value field;
+
+    for (struct hive_iter iter = hive_iter(value); hive_next(&iter, &field);)
+        if (!iter.is_struct || !hive_is_none(field))
+            return false;
+    return hive_as_text(value).size == 0 && hive_as_number(value, 0) <= 0;
+}
+
+static bool has_fields_of(struct hive_value a, struct hive_value b, uint64_t except)
+{
+    enum { FIELDS_MAX = 64 };
+    struct hive_value field;
+    size_t count = 0;
+
+    for (struct hive_iter iter = hive_iter(b); hive_next(&iter, &field);) {
+        struct hive_value other = hive_field(a, iter.id, field.type);
+        if (++count > FIELDS_MAX)
+            return false;
+        if (iter.id >= 0 && iter.id < FIELDS_MAX && (except & HIVE_BIT(iter.id)) != 0)
+            continue;
+        if (!hive_equal(field, other) && !(hive_is_none(field) && hive_is_none(other)))
+            return false;
+    }
+    return true;
+}
+
+bool hive_is_same_struct(struct hive_value a, struct hive_value b, uint64_t except)
+{
+    return has_fields_of(a, b, except) && has_fields_of(b, a, except);
+}
+
+bool hive_is_same_storage(struct hive_value a, struct hive_value b)
+{
+    return hive_is_same_struct(a, b, HIVE_BIT(STORAGE_LOCATION) | HIVE_BIT(STORAGE_SERDE)) &&
+           hive_is_same_struct(hive_field(a, STORAGE_SERDE, HIVE_STRUCT),
+                               hive_field(b, STORAGE_SERDE, HIVE_STRUCT), HIVE_BIT(SERDE_NAME));
+}
+
+static bool has_parameters_of(struct hive_value a, struct hive_value b,
+                              bool (*is_ignored)(struct str name))
+{
+    struct hive_value value, other;
+
+    for (struct hive_iter iter = hive_iter(b); hive_next(&iter, &value);) {
+        bool is_there = is_ignored(hive_as_text(iter.key));
+        for (struct hive_iter in = hive_iter(a); !is_there && hive_next(&in, &other);)
+            is_there = str_eq(iter.key.bytes, in.key.bytes) && str_eq(value.bytes, other.bytes);
+        if (!is_there)
+            return false;
+    }
+    return true;
+}
+
+bool hive_is_same_parameters(struct hive_value a, struct hive_value b,
+                             bool (*is_ignored)(struct str name))
+{
+    enum { COMPARED_MAX = 10000 }; /* The cost is the product of the sizes. */
+
+    return str_eq(a.bytes, b.bytes) ||
+           (hive_count(a) + hive_count(b) <= COMPARED_MAX && has_parameters_of(a, b, is_ignored) &&
+            has_parameters_of(b, a, is_ignored));
 }

@@ -70,12 +70,29 @@ enum {
     PARTITION_WRITE_ID,
     PARTITION_STATISTICS = 12
 };
+enum { SPEC_DATABASE = 1, SPEC_TABLE, SPEC_ROOT, SPEC_SHARED, SPEC_LIST, SPEC_CATALOG };
+enum {
+    FUNCTION_NAME = 1,
+    FUNCTION_DATABASE,
+    FUNCTION_CLASS,
+    FUNCTION_OWNER_TYPE = 5,
+    FUNCTION_CREATED,
+    FUNCTION_TYPE,
+    FUNCTION_RESOURCES,
+    FUNCTION_CATALOG
+};
 
 #define HIVE_CATALOG "hive" /* the name of a Metastore's first catalog */
 #define HIVE_DEFAULT_DATABASE "default"
 #define HIVE_METADATA_LOCATION "metadata_location"
 /* In the environment of create_table: the table comes from a Metastore that may still use it. */
 #define HIVE_IMPORTED "tarn.imported"
+/* With HIVE_IMPORTED: an Iceberg table replaces the table that has its name. */
+#define HIVE_OVERWRITE "tarn.overwrite"
+/* In the environment, or as a parameter: the Metastore is not to count the table's files. */
+#define HIVE_KEEP_SIZE "DO_NOT_UPDATE_STATS"
+/* A setting of get_config_value: the folders of all warehouses of the catalog. */
+#define HIVE_WAREHOUSE_FOLDERS "tarn.warehouse.folders"
 #define HIVE_PREVIOUS_LOCATION "previous_metadata_location"
 #define HIVE_CHANGE_TIME "transient_lastDdlTime"
 
@@ -108,3 +125,16 @@ void hive_put_map_with(struct buf *out, int id, struct hive_value map, const cha
 void hive_put_parameters(struct buf *out, int id, struct hive_value map, int64_t now_s);
 /* Why Hive's readers could not use the storage; NULL: they can. */
 const char *hive_storage_defect(struct hive_value storage);
+/* Whether two storages define the same, apart from their locations. */
+bool hive_is_same_storage(struct hive_value a, struct hive_value b);
+/* Whether two maps of parameters are equal, apart from the names for which `is_ignored` holds. */
+bool hive_is_same_parameters(struct hive_value a, struct hive_value b,
+                             bool (*is_ignored)(struct str name));
+/* Makes a copy of a table or partition in which the map `id` has this parameter. With
+ * value.data == NULL the parameter is left out. NOMEM. */
+status hive_set_parameter(struct hive_value *ret_parent, int id, const char *key, struct str value,
+                          struct arena *arena, struct diag *diag);
+/* Clients and servers spell "none" as an absent value, an empty value, 0 or -1. */
+bool hive_is_none(struct hive_value value);
+/* Whether two structs mean the same, apart from the fields whose HIVE_BIT is in `except`. */
+bool hive_is_same_struct(struct hive_value a, struct hive_value b, uint64_t except);
