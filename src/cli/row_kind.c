@@ -32,10 +32,12 @@ static const char *part_text(enum key_part part)
     case PART_DELTA: return "state of its Delta log";
     case PART_DELTA_COMMIT: return "last commits of Delta clients";
     case PART_HIVE_TABLE: return "Hive tables";
+    case PART_IMPORTED_VERSION: return "versions of imports";
     case PART_HIVE_VERSION: return "versions of Hive tables";
     case PART_HIVE_PARTITION: return "partitions";
     case PART_HIVE_STORAGE: return "storages of partitions";
     case PART_HIVE_FOLDER: return "folders of partitions";
+    case PART_HIVE_STATISTICS: return "column statistics";
     case PART_HIVE_USERS: return "counts of partitions";
     case PART_UNDO: return "undo rows of unpublished versions";
     }
@@ -50,6 +52,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_NAMESPACE_ID: return "namespaces by id";
     case KEY_TABLE_NAME: return "table names";
     case KEY_VIEW_NAME: return "view names";
+    case KEY_HIVE_FUNCTION: return "Hive functions";
     case KEY_HIVE_NAME: return "names of Hive tables";
     case KEY_HIVE_LOCKS: return "locks of Hive's API";
     case KEY_HIVE_LOCK: return "locks of Hive's API, by id";

@@ -22,8 +22,9 @@ static bool is_marker(const struct object_entry *file)
 }
 
 /* Takes the markers out of the page. */
-static void sum_up(struct folder_summary *summary, struct object_page *page)
+static void sum_up(struct walk *walk, struct object_page *page)
 {
+    struct folder_summary *summary = &walk->summary;
     size_t count = 0;
     for (size_t i = 0; i < page->count; i++) {
         const struct object_entry file = page->entries[i];
@@ -33,6 +34,12 @@ static void sum_up(struct folder_summary *summary, struct object_page *page)
         summary->oldest_ms = u64_min(summary->oldest_ms, file.modified_ms);
         summary->fingerprint +=
             hash128(file.location, file.bytes * 31 + file.modified_ms + file.stamp).low;
+        struct str path = str_from_pos(file.location, walk->work->folder.size);
+        if (memmem(path.data, path.size, "/_", 2) == NULL &&
+            memmem(path.data, path.size, "/.", 2) == NULL) {
+            summary->data_files++;
+            summary->data_bytes += file.bytes;
+        }
         page->entries[count++] = file;
     }
     page->count = count;
@@ -73,7 +80,7 @@ static status list_page(void *user, struct object_page *page, struct arena *aren
     struct walk *walk = user;
     if (walk->sends_pages)
         TRY(send_page(walk, page, arena));
-    sum_up(&walk->summary, page);
+    sum_up(walk, page);
     walk->work->files_done += page->count;
     return OK;
 }
@@ -110,7 +117,7 @@ static status copy_page(void *user, struct object_page *page, struct arena *aren
     struct walk *walk = user;
     struct offload_work *work = walk->work;
     struct str *copies = NULL;
-    sum_up(&walk->summary, page);
+    sum_up(walk, page);
     if (page->count == 0)
         return OK;
     TRY(ALLOCATE(arena, copies, page->count, work->diag));
@@ -183,7 +190,7 @@ static status compare_page(void *user, struct object_page *page, struct arena *a
     struct walk *walk = user;
     struct offload_work *work = walk->work;
     struct comparison *all = NULL;
-    sum_up(&walk->summary, page);
+    sum_up(walk, page);
     size_t count = page->count;
     TRY(ALLOCATE(arena, all, count + 1, work->diag));
     for (size_t i = 0; i < count; i++) {

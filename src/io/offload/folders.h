@@ -13,8 +13,9 @@
 /* The result. After a copy it describes the files that were copied. */
 struct folder_summary {
     uint64_t file_count, fingerprint, oldest_ms;
-    uint64_t newest_ms; /* also of Hadoop's markers of folders */
-    uint64_t copies;    /* the files that the new folder has after a copy, or that a search found */
+    uint64_t newest_ms;              /* also of Hadoop's markers of folders */
+    uint64_t data_files, data_bytes; /* without the files that Hadoop hides */
+    uint64_t copies; /* the files that the new folder has after a copy, or that a search found */
 };
 
 static inline struct str folder_plan(bool sends_pages)

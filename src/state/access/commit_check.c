@@ -350,6 +350,8 @@ static status check_update(struct commit *commit, const struct json *update)
                  {CATALOG_HIVE_STATISTICS, PRIVILEGE_APPEND | PRIVILEGE_MAINTAIN | PRIVILEGE_ALTER},
                  {CATALOG_HIVE_ADD, PRIVILEGE_APPEND},
                  {CATALOG_HIVE_PLACE, PRIVILEGE_APPEND},
+                 {CATALOG_HIVE_REDEFINE, PRIVILEGE_WRITE | PRIVILEGE_ALTER},
+                 {CATALOG_HIVE_TRUNCATE, PRIVILEGE_WRITE},
                  {CATALOG_HIVE_REMOVE, PRIVILEGE_WRITE}};
     if (is_word(update, "action", "add-snapshot"))
         return add_snapshot(commit, json_get(update, "snapshot"));

@@ -24,6 +24,7 @@ struct catalog_warehouse_change {
     bool has_delta_log;
     bool has_layout;
     bool has_shares_locations;
+    bool has_hive_includes;
     struct str location;               /* empty: not changed; required with `create` */
     struct str storage;                /* public part of a profile, a JSON object; empty: none */
     struct str secret;                 /* sealed; empty: none */
@@ -36,6 +37,7 @@ struct catalog_warehouse_change {
     bool delta_log;
     enum catalog_layout layout;
     bool shares_locations;
+    struct str hive_includes;
 };
 /*
  * ALREADY_EXISTS, NO_SUCH_WAREHOUSE. ILLEGAL_ARGUMENT: as catalog_warehouse_put. COMMIT_FAILED:
@@ -88,6 +90,7 @@ struct catalog_dropped {
     uint32_t warehouse;
     uint64_t id;
     enum catalog_object kind;
+    bool is_hive;
     bool is_snapshots; /* true: expired snapshots of the table that `ident` names */
     bool purge;        /* its files are deleted when its time is over */
     struct catalog_ident ident;

@@ -68,6 +68,7 @@ struct catalog_request {
     bool refs_only;              /* snapshots=refs */
     bool purge;                  /* purgeRequested=true */
     bool force;                  /* force=true: drops at once, also a protected object */
+    bool with_hive;              /* x-hive=true: the caller knows Hive tables (hive/rest.c) */
     struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
     struct str if_none_match;    /* header value, empty when absent */
     /* referenced-by: the views through which an engine loads the object, the outermost first. */
@@ -117,6 +118,7 @@ struct catalog_context {
     uint64_t keep_expired_ms;
     /* For tables that demand a lock (table_lock.c). */
     struct str lock;             /* the caller checks that the writer holds it; empty: none */
+    bool shares_folder;          /* a registration may join other tables in their folder */
     bool is_maintenance;         /* a task of maintenance commits, which needs no lock */
     struct catalog_guard guard;  /* of the request */
     uint64_t compared_fields;    /* by all its updates (table__will_compare) */
@@ -272,7 +274,8 @@ struct catalog_warehouse {
     bool has_delta_logs; /* for new tables whose properties do not say it */
     enum catalog_layout layout;
     bool shares_locations; /* locations may overlap; then no client gets keys for a single table */
-    bool has_claims;       /* the owners of its locations are recorded (claims.h) */
+    struct str hive_includes; /* further warehouses of its Metastore, with commas between them */
+    bool has_claims;          /* the owners of its locations are recorded (claims.h) */
 };
 /* NO_SUCH_WAREHOUSE. An empty name means the default of `options`. */
 status catalog_warehouse_get(struct kv_reader *view, struct arena *arena, struct str name,
@@ -317,15 +320,6 @@ bool catalog_location_within(struct str location, struct str root);
  * it may be inside, in a spelling that is not understood. */
 bool catalog_file_is_elsewhere(struct arena *arena, const struct catalog_warehouse *warehouse,
                                struct str location);
-
-/*
- * Whether keys for a table's location (canonical) would also open other tables. This is so if the
- * warehouse allows locations that overlap, or if two tables have overlapped since before this was
- * refused.
- */
-status catalog_location_is_shared(struct catalog_context *context,
-                                  const struct catalog_warehouse *warehouse, struct str location,
-                                  bool *out);
 
 /* --- outbox: metadata.json files still to be made durable (see outbox.c) --- */
 

@@ -170,6 +170,8 @@ status drop__delete_rows(struct catalog_context *context, struct kv_cursor *curs
 /* As drop__put, for a table whose files are kept. The files of its expired snapshots are kept,
  * too. */
 status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id);
+/* The same without the job. */
+status drop__keep_all_files(struct catalog_context *context, uint32_t warehouse, uint64_t id);
 
 /* --- dropped_rows.c, protect.c --- */
 

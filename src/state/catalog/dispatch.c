@@ -70,6 +70,9 @@ static status run(struct catalog_context *context, const struct catalog_request 
     TRY(names__ident_check(context, &request->parent));
     bool is_hive = request->hive != NULL && request->hive->kind == CATALOG_HIVE_TABLE;
     context->hive = request->hive;
+    context->shares_folder =
+        (request->op == CATALOG_TABLE_REGISTER || request->op == CATALOG_VIEW_REGISTER) &&
+        json_bool_or(request->body, "x-shares-folder", false);
     TRY((is_hive ? hive__operate : functions[request->op])(context, request, warehouse, out));
     ASSERT(out->http != 0);
     return OK;
@@ -85,7 +88,9 @@ status catalog_read(struct catalog_context *context, const struct catalog_reques
     } else {
         struct catalog_warehouse warehouse;
         TRY(warehouse_find(context, request, &warehouse));
-        TRY(run(context, request, &warehouse, &made));
+        struct catalog_request own = *request;
+        TRY(hive__take_request(context, &warehouse, &own));
+        TRY(run(context, &own, &warehouse, &made));
     }
     *out = made;
     return OK;
@@ -174,7 +179,9 @@ status catalog_mutate(struct catalog_context *context, const struct catalog_requ
         TRY(replayed);
     }
     if (!found) {
-        status result = run_and_record(context, request, &warehouse, keyed, &made);
+        struct catalog_request own = *request;
+        TRY(hive__take_request(context, &warehouse, &own));
+        status result = run_and_record(context, &own, &warehouse, keyed, &made);
         out->follows = is_ok(result) ? 0 : made.follows;
         TRY(result);
     }

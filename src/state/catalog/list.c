@@ -250,6 +250,8 @@ static status list_children(struct catalog_context *context, const struct catalo
     TRY(catalog__namespace_find(context, warehouse->id, parent, &listing.parent));
     TRY(list__page(context, request, kind, warehouse->id, listing.parent, &page));
     TRY(frame_make(context, parent, kind == KEY_NAMESPACE, &frame));
+    if (kind == KEY_HIVE_NAME) /* A server that ignores x-hive must not seem to list Hive tables. */
+        frame.member = "hive-tables";
     struct buf buf = rows__buf(context);
     TRY(list_write(context, &listing, &page, &frame, &buf));
     return operation__json(context, &buf, out);
@@ -262,7 +264,8 @@ OPERATION(operation__namespace_list)
 
 OPERATION(operation__table_list)
 {
-    return list_children(context, request, warehouse, &request->ident, KEY_TABLE_NAME, out);
+    return list_children(context, request, warehouse, &request->ident,
+                         request->with_hive ? KEY_HIVE_NAME : KEY_TABLE_NAME, out);
 }
 
 OPERATION(operation__view_list)

@@ -130,6 +130,7 @@ static status must_be_empty(struct catalog_context *context, uint32_t warehouse,
                     {KEY_TABLE_NAME, "tables"},
                     {KEY_VIEW_NAME, "views"},
                     {KEY_HIVE_NAME, "Hive tables"},
+                    {KEY_HIVE_FUNCTION, "Hive functions"},
                     {KEY_POLICY, "policies"}};
     for (size_t i = 0; i < COUNTOF(contents); i++) {
         struct key prefix = key_in(warehouse, contents[i].kind);

@@ -91,6 +91,8 @@ static status note_import(struct catalog_context *context, const struct catalog_
         old_id = request->hive->id;
     TRY(json_opt_bool(request->body, "x-imported", "a register request", context->diag,
                       &is_imported, &found));
+    if (is_imported)
+        TRY(hive__note_import(context, warehouse, id));
     if (!is_imported && old_id != 0)
         TRY(owner_is_imported(context, warehouse, old_id, &is_imported));
     return owner_set_imported(context, warehouse, id, is_imported);
@@ -113,6 +115,7 @@ OPERATION(operation__table_register)
     TRY(catalog__place_find(context, warehouse, &ident, &place));
     if (request->hive != NULL && request->hive->kind == CATALOG_HIVE_ADOPTION)
         TRY(hive__give_way(context, &place));
+    TRY(hive__need_free_name(context, &place));
     TRY(overwritten(context, &place, overwrite, &old_id));
     if (old_id != 0) {
         TRY(table__lock_check_name(context, &place, old_id));

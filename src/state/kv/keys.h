@@ -26,6 +26,7 @@
  *   C <wh:u32> t <ns:u64> <name>          table name  -> JSON {id, name}
  *   C <wh:u32> v <ns:u64> <name>          view name   -> JSON {id, name}
  *   C <wh:u32> m <ns:u64> <name>          Hive table's name -> JSON {id, name}
+ *   C <wh:u32> J <ns:u64> <name>          a function of Hive: Thrift's struct
  *   C <wh:u32> k <hash:16>                the Metastore's locks of one name (catalog/hive/locks.c)
  *   C <wh:u32> K <lock:u64>               the hash of a lock's name
  *   C <wh:u32> E <kind:u8> <folder>       files that a Hive drop or rename has left, to be deleted
@@ -133,8 +134,9 @@
  *   D                  the state of its Delta log  e <version:u64>  a commit of a Delta client
  *   B                  how much of it is in the rows B   O <wh:u32> <id:u64>  a revoked borrower
  *   j                  why its files go (cause.c)  x                orphans were deleted (screen.c)
+ *   I                  u64le: its version + 1 after its last import (catalog/hive/tables.c)
  *   u <version:u64> <part...>   undo: the row's value before `version` was committed (see outbox.c)
- * A Hive table has p, and H, V, P, S and N (catalog/hive/hive_internal.h), and F (see Q).
+ * A Hive table has p, and H, V, I, P, S, N and C (catalog/hive/hive_internal.h), and F (see Q).
  * Old rows n and l of a table are packed (catalog/table/packs.h).
  */
 #include "state/kv/kv.h"
@@ -156,6 +158,7 @@ enum key_kind {
     KEY_TABLE_NAME = 't',
     KEY_VIEW_NAME = 'v',
     KEY_HIVE_NAME = 'm',
+    KEY_HIVE_FUNCTION = 'J',
     KEY_HIVE_LOCKS = 'k',
     KEY_HIVE_LOCK = 'K',
     KEY_HIVE_LEFTOVER = 'E',
@@ -225,6 +228,8 @@ enum key_part {
     PART_HIVE_STORAGE = 'S',
     PART_HIVE_USERS = 'N',
     PART_HIVE_FOLDER = 'F',
+    PART_HIVE_STATISTICS = 'C',
+    PART_IMPORTED_VERSION = 'I',
     PART_UNDO = 'u'
 };
 

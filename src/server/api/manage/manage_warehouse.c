@@ -51,6 +51,7 @@ static void write_warehouse(struct json_writer *w, const struct catalog_warehous
     jw_put_cstr(w, "metadata-compression", warehouse->gzips_metadata ? "gzip" : "none");
     jw_put_bool(w, "delta-log", warehouse->has_delta_logs);
     jw_put_cstr(w, "layout", warehouse->layout == LAYOUT_PLAIN ? "plain" : "unique");
+    jw_put_nonempty(w, "hive-includes", warehouse->hive_includes);
     jw_put_bool(w, "shared-locations", warehouse->shares_locations);
     jw_end(w);
 }
@@ -158,6 +159,8 @@ static status read_layout(struct manage_call *call)
     struct str layout = {"", 0};
     TRY(json_opt_bool(call->body, "shared-locations", "a warehouse", &call->diag,
                       &wanted->shares_locations, &wanted->has_shares_locations));
+    TRY(json_opt_str(call->body, "hive-includes", "a warehouse", &call->diag,
+                     &wanted->hive_includes, &wanted->has_hive_includes));
     TRY(json_opt_str(call->body, "layout", "a warehouse", &call->diag, &layout,
                      &wanted->has_layout));
     if (!wanted->has_layout)

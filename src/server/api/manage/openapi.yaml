@@ -3085,6 +3085,7 @@ components:
         scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
         metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
         layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        hive-includes: {"type": "string", "description": "Further warehouses whose tables this warehouse's Hive clients see, separated by commas."}
         shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
         delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
         protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
@@ -3109,6 +3110,7 @@ components:
         scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
         metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
         layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        hive-includes: {"type": "string", "description": "Further warehouses whose tables this warehouse's Hive clients see, separated by commas."}
         shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
         delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
         protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
@@ -3124,6 +3126,7 @@ components:
         scan-planning: {"type": "string", "x-extensible-enum": ["client", "server"], "description": "Known values are client, server."}
         metadata-compression: {"type": "string", "x-extensible-enum": ["none", "gzip"], "description": "Known values are none, gzip."}
         layout: {"type": "string", "x-extensible-enum": ["unique", "plain"], "description": "With plain, a table's folder is NAMESPACE/TABLE. Known values are unique, plain."}
+        hive-includes: {"type": "string", "description": "Further warehouses whose tables this warehouse's Hive clients see, separated by commas."}
         shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
         delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
         protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}

@@ -23,6 +23,7 @@
 #include "io/object_store/uri.h"
 #include "server/api/rest/call.h"
 #include "server/api/rest/vend.h"
+#include "state/catalog/hive/hive.h"
 
 #include <inttypes.h>
 
@@ -64,6 +65,44 @@ bool call__wants_access(const struct api_call *call)
 
 /* --- the place --- */
 
+/* Credentials open all tables in the folder, so the caller needs the same privileges on each (K5).
+ * A name is known only for the tables in the same database. */
+static status check_sharing(struct api_call *call, struct kv_snapshot *snapshot,
+                            struct catalog_context *context, struct table_place *place)
+{
+    const uint32_t needed = call->access.on_table & (PRIVILEGE_READ | PRIVILEGE_APPEND |
+                                                     PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN);
+    struct access_object warehouse = access_warehouse_of(&place->warehouse), table;
+    struct catalog_ident ident = call->request.ident;
+    struct access_context access;
+    struct access_held held;
+    struct buf ids, names;
+    size_t open = 0;
+
+    buf_init(&ids, context->arena, SIZE_MAX);
+    buf_init(&names, context->arena, SIZE_MAX);
+    TRY(catalog_location_is_shared(context, &place->warehouse, place->location, &ids,
+                                   &place->is_shared));
+    size_t count = BUF_COUNT(ids, uint64_t);
+    if (place->is_shared || count < 2)
+        return OK;
+    TRY(checking_begin(&call->api->checking, call->exchange, snapshot, RULE_TABLE_CREDENTIALS,
+                       &call->diag, &access));
+    if (ident.level_count == 1)
+        TRY(catalog_hive_list(context, place->warehouse.id, ident.levels[0], NULL, NULL, &names));
+    for (size_t i = 0; i < BUF_COUNT(names, struct catalog_hive_name); i++) {
+        const struct catalog_hive_name *name = &BUF_ITEMS(names, struct catalog_hive_name)[i];
+        if (!catalog_hive_has_id(BUF_ITEMS(ids, uint64_t), count, name->id))
+            continue;
+        ident.name = name->name;
+        TRY(access_find(&access, &warehouse, ACCESS_TABLE, &ident, &table));
+        TRY(access_held(&access, &table, &held));
+        open += !access.is_enforced || (held.privileges & needed) == needed;
+    }
+    place->is_shared = open < count;
+    return OK;
+}
+
 status call__open_table_place(struct api_call *call, struct table_place *out)
 {
     struct arena *arena = call->exchange->arena;
@@ -82,8 +121,7 @@ status call__open_table_place(struct api_call *call, struct table_place *out)
                                       .diag = &call->diag,
                                       .guard = call->request.guard};
     if (is_ok(result))
-        result = catalog_location_is_shared(&context, &place.warehouse, place.location,
-                                            &place.is_shared);
+        result = check_sharing(call, snapshot, &context, &place);
     /* The profile's texts may be rows of the snapshot. */
     if (is_ok(result))
         result =

@@ -213,7 +213,8 @@ static void count_use(const struct api_call *call)
     const struct usage_resource table = {call->response.warehouse, call->response.object_id};
     if (call->request.op == CATALOG_TABLE_METRICS)
         loads_note(call->api->loads, table, loads_of_report(call->request.body));
-    else if (call->request.op == CATALOG_TABLE_LOAD && !is_from(call, STR("tarn/")))
+    else if (call->request.op == CATALOG_TABLE_LOAD && call->response.object_id != 0 &&
+             !is_from(call, STR("tarn/")))
         loads_note(call->api->loads, table, (struct load_counts){.loads = 1});
 }
 

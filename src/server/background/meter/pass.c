@@ -399,7 +399,8 @@ static status read_dropped(struct catalog_context *context, void *user)
     TRY(ALLOCATE(context->arena, pass->named, AT_ONCE, context->diag));
     for (size_t i = 0; i < pass->count; i++) {
         pass->next_id = dropped[i].id;
-        if (dropped[i].kind == CATALOG_OBJECT_TABLE && !dropped[i].is_snapshots)
+        if (dropped[i].kind == CATALOG_OBJECT_TABLE && !dropped[i].is_snapshots &&
+            !dropped[i].is_hive)
             pass->named[i] = (struct catalog_named){.id = dropped[i].id, .ident = dropped[i].ident};
     }
     return OK;

@@ -101,8 +101,15 @@ struct batch {
     struct buf used; /* F3: of struct str */
     struct catalog_leftover current;
     bool is_due;
+    bool has_kept_rows; /* in a truncated table */
     struct gate_outcome outcomes[BATCH_MAX];
 };
+
+static bool is_deletion(const struct catalog_leftover *leftover)
+{
+    return leftover->kind == CATALOG_LEFTOVER_DROPPED ||
+           leftover->kind == CATALOG_LEFTOVER_TRUNCATED;
+}
 
 static status apply_reserve(struct command *command, struct command_context *context)
 {
@@ -166,16 +173,16 @@ struct gate_order hive_leftovers_order(const struct catalog_leftover *leftover)
     return (struct gate_order){
         .warehouse = leftover->warehouse,
         .table = leftover->table,
-        .reason = leftover->kind == CATALOG_LEFTOVER_DROPPED ? GATE_HIVE_DROP : GATE_HIVE_MOVE,
+        .reason = is_deletion(leftover) ? GATE_HIVE_DROP : GATE_HIVE_MOVE,
         .folder = leftover->folder,
-        .cause = {leftover->kind == CATALOG_LEFTOVER_DROPPED ? DELETION_HIVE_DROP
-                                                             : DELETION_HIVE_MOVE,
+        .cause = {is_deletion(leftover) ? DELETION_HIVE_DROP : DELETION_HIVE_MOVE,
                   .by = leftover->by}};
 }
 
-static bool is_of_dropped_table(const struct catalog_leftover *leftover)
+static bool ignores_partitions(const struct catalog_leftover *leftover)
 {
-    return leftover->kind == CATALOG_LEFTOVER_DROPPED && leftover->top.size == 0;
+    return leftover->kind == CATALOG_LEFTOVER_TRUNCATED ||
+           (leftover->kind == CATALOG_LEFTOVER_DROPPED && leftover->top.size == 0);
 }
 
 static status note_partition(void *user, const struct catalog_hive_partition *partition)
@@ -227,7 +234,7 @@ static status may_go(struct batch *batch, const struct object_entry *file, bool 
     uint64_t bytes = 0;
 
     *out = !is_later(leftover, file);
-    for (size_t i = 0; *out && i < used_count && !is_of_dropped_table(leftover); i++)
+    for (size_t i = 0; *out && i < used_count && !ignores_partitions(leftover); i++)
         *out = !catalog_hive_overlap(file->location, BUF_ITEMS(batch->used, struct str)[i]);
     if (!*out || !has_copies(leftover))
         return OK;
@@ -258,7 +265,7 @@ static status delete_page(struct batch *batch, const struct object_page *page,
     for (size_t i = 0; i < page->count; i++) {
         const struct object_entry *file = &page->entries[i];
         bool goes = false;
-        if (batch->current.kind == CATALOG_LEFTOVER_DROPPED && is_later(&batch->current, file))
+        if (is_deletion(&batch->current) && is_later(&batch->current, file))
             continue; /* it is not counted, so that the next table may have it */
         TRY(may_go(batch, file, &goes));
         if (goes)
@@ -344,7 +351,10 @@ static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
         return OK;
     if (has_copies(&batch->current))
         TRY(need_empty(batch, &summary, outcome));
-    remove_folders(batch);
+    if (batch->current.kind != CATALOG_LEFTOVER_TRUNCATED)
+        remove_folders(batch);
+    else if (outcome->kept > 0 && batch->how == HIVE_FINISH)
+        batch->has_kept_rows = true;
     LOG(batch->self->log, INFO, "hive.files.deleted",
         "the files that a drop or rename has left are deleted, but for those that are needed",
         TEXT("folder", batch->current.folder), U64("files", outcome->removed),
@@ -358,7 +368,7 @@ static status finish_batch(struct batch *batch)
 
     for (size_t i = 0; i < batch->count; i++) {
         ASSERT(batch->all[i].table == batch->all[0].table);
-        has_partitions |= !is_of_dropped_table(&batch->all[i]);
+        has_partitions |= !ignores_partitions(&batch->all[i]);
         has_rows |= batch->all[i].is_stored;
     }
     TRY(stores_get(batch->self->stores, batch->warehouse, batch->diag, &batch->store));
@@ -378,6 +388,9 @@ static status finish_batch(struct batch *batch)
     /* Else a power cut could bring files back after their row has gone. */
     TRY(batch->store->ops->sync(batch->store, NULL, 0, batch->diag));
     TRY(propose(batch, &end));
+    if (batch->has_kept_rows)
+        return FAIL(batch->diag, ILLEGAL_ARGUMENT,
+                    "the truncated table still has rows, because some of its files had to stay");
     if (batch->how != HIVE_FINISH_FOR_NEW_OWNER || !has_copies(batch->all) ||
         batch->outcomes[0].removed == 0)
         return OK;

@@ -231,6 +231,8 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
                     STR_ARG(str_cut(location, 200)));
     if (!warehouse->shares_locations)
         TRY(claims__path_is_free(context, warehouse, owner, path, &free));
+    if (!free && context->shares_folder)
+        TRY(claims__may_join(context, warehouse->id, owner, path, &free));
     if (free)
         TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
                                    &why_not));

@@ -115,6 +115,8 @@ status claims__give_up(struct catalog_context *context, const struct catalog_war
 status claims__take_for_hive(struct catalog_context *context,
                              const struct catalog_warehouse *warehouse, uint64_t id,
                              struct str location, bool owns_files);
+/* Gives a restored Hive table the claims that it had. */
+status claims__return_to_hive(struct catalog_context *context, uint32_t warehouse, uint64_t id);
 /* Deletes up to `max_rows` of the rows about the folders of a table's partitions. */
 status claims__forget_partitions(struct catalog_context *context, uint32_t warehouse,
                                  uint64_t table, size_t max_rows, bool *out_is_done);

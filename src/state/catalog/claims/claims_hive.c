@@ -25,6 +25,9 @@ static status check_neighbours(struct catalog_context *context, uint32_t warehou
         TRY(kv_get(context->view, key_str(&key), context->diag, &row, &is_same));
         TRY(table__header_get(context->view, context->arena, warehouse, search.found[i].id,
                               context->diag, &header));
+        /* Iceberg's `migrate` leaves such a pair in the Metastore from which the table comes. */
+        if (is_same && context->hive->is_imported)
+            continue;
         if (!table__is_followed(&header) &&
             (owns_files || !is_same || header.delta_mode == DELTA_OFF))
             *out =
@@ -199,4 +202,17 @@ status catalog_hive_check_alone(struct catalog_context *context,
                 "files. Hudi's sync makes such tables: one with the Hudi table's name, or with _ro "
                 "and _rt after it",
                 STR_ARG(str_cut(folder, 200)));
+}
+
+static status return_one(struct catalog_context *context, uint32_t warehouse,
+                         struct claims_owner owner, struct str path, void *extra)
+{
+    (void)extra;
+    return claims__put(context, warehouse, owner, path);
+}
+
+status claims__return_to_hive(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    return claims__each(context, warehouse, (struct claims_owner){id, .is_hive = true}, return_one,
+                        NULL);
 }

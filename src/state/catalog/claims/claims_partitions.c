@@ -73,6 +73,10 @@ static status find_other(struct catalog_context *context, uint32_t warehouse, ui
         struct key removal = key_object(warehouse, KEY_PURGE, id);
         TRY_OUT(result,
                 kv_get(context->view, key_str(&removal), context->diag, &value, &is_leaving));
+        removal = key_object(warehouse, KEY_DROPPED, id);
+        if (!is_leaving)
+            TRY_OUT(result,
+                    kv_get(context->view, key_str(&removal), context->diag, &value, &is_leaving));
         *ret_found = !is_leaving;
         passed = id;
     }

@@ -245,25 +245,3 @@ status claims__purged(struct catalog_context *context, uint32_t warehouse,
     *out_count = around.search.count;
     return OK;
 }
-
-status catalog_location_is_shared(struct catalog_context *context,
-                                  const struct catalog_warehouse *warehouse, struct str location,
-                                  bool *out)
-{
-    struct claims_search search = {
-        .context = context, .warehouse = warehouse->id, .lists = CLAIMS_TABLES, .max = SIZE_MAX};
-    struct str path;
-    *out = true;
-    if (warehouse->shares_locations || !warehouse->has_claims)
-        return OK;
-    TRY(claims__path(context, warehouse, location, &path));
-    TRY(look(&search, path));
-    for (size_t i = 1; i < search.count; i++) /* one table may have several locations */
-        if (search.found[i].id != search.found[0].id)
-            return OK;
-    *out = false;
-    if (context->guard.user.size == 0)
-        return OK;
-    uint64_t table = search.count > 0 ? search.found[0].id : 0;
-    return claims__is_in_folder_of_other(context, warehouse->id, table, path, out);
-}

@@ -454,6 +454,12 @@ static status write_hive(struct record *record)
 {
     const struct catalog_request *request = record->request;
     enum catalog_op op = request->op;
+    if (op == CATALOG_NAMESPACE_PROPERTIES) {
+        begin(record, "x-change-hive-function");
+        (void)jw_members(&record->w, request->body, NULL);
+        jw_end(&record->w);
+        return OK;
+    }
     begin(record, op == CATALOG_TABLE_CREATE   ? "x-create-hive-table"
                   : op == CATALOG_TABLE_DROP   ? "x-drop-hive-table"
                   : op == CATALOG_TABLE_RENAME ? "x-rename-hive-table"
@@ -513,8 +519,13 @@ status events__undropped(struct catalog_context *context, const struct catalog_w
     if (!events__are_kept(context))
         return OK;
     row_begin(&record, &row);
-    begin(&record, kind == CATALOG_OBJECT_VIEW ? "x-undrop-view" : "x-undrop-table");
-    TRY(object_members(&record, ident, kind));
+    if (id == 0) { /* A Hive table has no metadata to look up. */
+        begin(&record, "x-undrop-hive-table");
+        ident_member(&record, "identifier", ident);
+    } else {
+        begin(&record, kind == CATALOG_OBJECT_VIEW ? "x-undrop-view" : "x-undrop-table");
+        TRY(object_members(&record, ident, kind));
+    }
     jw_end(&record.w);
     return row_end(&record, &row);
 }

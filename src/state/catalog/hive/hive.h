@@ -17,10 +17,12 @@
 #define CATALOG_HIVE_STATISTICS "x-set-hive-statistics"
 #define CATALOG_HIVE_ADD "x-add-partitions"
 #define CATALOG_HIVE_REMOVE "x-remove-partitions"
+#define CATALOG_HIVE_REDEFINE "x-alter-partitions"
+#define CATALOG_HIVE_TRUNCATE "x-truncate"
 #define CATALOG_HIVE_PLACE "x-use-location" /* of a partition outside its table's folder */
 
 enum catalog_hive_kind {
-    CATALOG_HIVE_TABLE,    /* creates, changes, renames or drops a Hive table */
+    CATALOG_HIVE_TABLE,    /* creates, changes, renames or drops a Hive table or function */
     CATALOG_HIVE_CREATION, /* registers a file that lies in its new table, and needs no `locate` */
     CATALOG_HIVE_FILE,     /* commits a table or view, whose version is the client's file */
     CATALOG_HIVE_ADOPTION  /* registers an Iceberg table in place of a Hive table */
@@ -33,6 +35,18 @@ struct catalog_hive_change {
     struct str location;         /* empty: it has none */
     bool is_outside;             /* `location` is new, and not in the table's folder */
     bool loses_files;            /* the files in `before` are to be deleted */
+    struct str seen; /* `fields` and `storage` of the partition as the caller saw it; empty: any */
+    struct str heir; /* of a partition that is renamed: its new name */
+};
+
+/* Names the statistics that one engine has of one column. */
+struct catalog_hive_column {
+    struct str partition; /* empty: of the table */
+    struct str name;      /* in lower case */
+    struct str engine;
+    struct str type;              /* in the table. Statistics of an earlier type count as none */
+    struct hive_value statistics; /* Thrift's ColumnStatisticsObj; absent: none */
+    int64_t analyzed_s;
 };
 
 struct catalog_hive {
@@ -41,7 +55,7 @@ struct catalog_hive {
     /* A Hive table's row as the caller saw it; its location, if only partitions change; the
      * metadata location of a table or view. */
     struct str seen;
-    uint64_t seen_version; /* for an adoption */
+    uint64_t seen_version; /* for an adoption; of a change, 0 is any */
 
     struct hive_value table; /* its new row; absent: it stays */
     bool moves;              /* the caller has copied its files to the new location */
@@ -49,6 +63,14 @@ struct catalog_hive {
     bool cascades;           /* the partitions get its columns */
     const struct catalog_hive_change *changes;
     size_t change_count;
+    const struct catalog_hive_column *columns; /* new statistics; nothing else changes then */
+    size_t column_count;
+    bool merges;                /* They are those of further rows. */
+    struct str old_function;    /* the name of a function that goes; may be empty */
+    struct hive_value function; /* a function that comes; may be absent */
+    /* All warehouses of the caller's catalog. A new name must be free in each. */
+    const struct catalog_warehouse *members;
+    size_t member_count;
     /* What is to be deleted: one for the table, or one for each change that loses files. */
     struct catalog_leftover *left;
     const struct catalog_leftover *copies; /* of a move */
@@ -89,6 +111,9 @@ struct catalog_hive_table {
 
 /* Finds what has the names that `table` has. A missing database is no failure. */
 status catalog_hive_find(struct catalog_context *context, struct catalog_hive_table *table);
+/* *out_properties is NULL if there is no such database. */
+status catalog_hive_database(struct catalog_context *context, uint32_t warehouse, struct str name,
+                             const struct json **out_properties);
 /* Rises with each change of a Hive table or its partitions. */
 status catalog_hive_version(struct catalog_context *context, const struct catalog_hive_table *table,
                             uint64_t *out);
@@ -123,6 +148,11 @@ static inline bool catalog_hive_has_id(const uint64_t *ids, size_t count, uint64
         count--;
     return count > 0;
 }
+/* Whether other tables may have files at a table's location. Tables that lie exactly there do not
+ * count: the ids of those that have a name are appended to `out_tables`. */
+status catalog_location_is_shared(struct catalog_context *context,
+                                  const struct catalog_warehouse *warehouse, struct str location,
+                                  struct buf *out_tables, bool *out);
 /* Before an adoption. ILLEGAL_ARGUMENT: another table than `id` lies in its folder. */
 status catalog_hive_check_alone(struct catalog_context *context,
                                 const struct catalog_warehouse *warehouse, uint64_t id,
@@ -150,6 +180,26 @@ void catalog_hive_write_location(struct buf *out, const struct catalog_hive_part
 /* The fields and the end of Thrift's struct. */
 void catalog_hive_write_partition(struct buf *out, const struct catalog_hive_table *table,
                                   const struct catalog_hive_partition *partition);
+
+/* --- tables.c --- */
+
+/* Whether a table of any kind was created in tarn, or has changed here since its last import. */
+status catalog_hive_has_own_changes(struct catalog_context *context,
+                                    const struct catalog_hive_table *table, bool *out);
+
+/* --- statistics.c --- */
+
+/* Sets `statistics`, which is borrowed from the reader, and `analyzed_s`. */
+status catalog_hive_statistics(struct catalog_context *context,
+                               const struct catalog_hive_table *table,
+                               struct catalog_hive_column *column);
+
+/* --- functions.c --- */
+
+/* Appends the database's functions as struct hive_value, in the arena. They lack their database
+ * and catalog. With `name`, it appends only that function. */
+status catalog_hive_functions(struct catalog_context *context, uint32_t warehouse,
+                              struct str database, struct str name, struct buf *out);
 
 /* --- difference.c --- */
 

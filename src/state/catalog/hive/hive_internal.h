@@ -7,15 +7,17 @@
  * name is a row of another kind, which Iceberg's API does not see. Its rows, below T <id>:
  *
  *   H            Thrift's Table without its names        p      its parameters, as JSON
- *   V            u64le: its version
+ *   V            u64le: its version                      I      the same + 1, after its last import
  *   P <name>     a partition: {storage u64le, name text (empty unless the key has only a hash of
  *                it), path text, Thrift's fields}
  *   S <u64>      a storage that partitions share: {base text, Thrift's fields without location}
  *   N <u64>      u64le: how many partitions have it
+ *   C <hashes>   the statistics of a column (statistics.c)
  *
  * A partition lies at `path` if it has no base, at base/name if it has no path, and else at
  * base/path. So a table moves by a change of its few storages.
  */
+#include "state/catalog/administration.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/operations.h"
 
@@ -24,10 +26,43 @@ struct table_edit;
 /* --- tables.c --- */
 
 OPERATION(hive__operate);
+/* Remembers the present version of a table of any kind as the one that an import has left. */
+status hive__note_import(struct catalog_context *context, uint32_t warehouse, uint64_t id);
 /* Removes the Hive table that a registration replaces. */
 status hive__give_way(struct catalog_context *context, const struct catalog__place *place);
 /* COMMIT_FAILED, which makes the caller look again. */
 status hive__stale(struct catalog_context *context);
+
+/* --- dropped.c --- */
+
+/* Takes the rows of a table that has lost its name: at once, or after the undrop time. With
+ * `purges`, its files go then too. */
+status hive__put_dropped(struct catalog_context *context, const struct catalog__place *place,
+                         uint64_t id, bool purges, bool is_final);
+status hive__end_dropped(struct catalog_context *context, const struct catalog_dropped *dropped);
+/* ALREADY_EXISTS: another table has its folder now. */
+status hive__restore(struct catalog_context *context, const struct catalog__place *place,
+                     uint64_t id);
+
+/* --- rest.c --- */
+
+/* If a request with x-hive=true names a Hive table, this sets request->hive. */
+status hive__take_request(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse,
+                          struct catalog_request *request);
+status hive__describe(struct catalog_context *context, const struct catalog_hive_table *table,
+                      struct catalog_response *out);
+
+/* --- statistics.c, functions.c --- */
+
+status hive__put_statistics(struct catalog_context *context,
+                            const struct catalog_hive_table *table);
+/* Deletes those of a partition, or with an empty name those of the table. With `heir`, that
+ * partition gets them. */
+status hive__drop_statistics(struct catalog_context *context,
+                             const struct catalog_hive_table *table, struct str partition,
+                             struct str heir);
+status hive__change_function(struct catalog_context *context, const struct catalog__place *place);
 
 /* --- leftover_steps.c --- */
 
@@ -39,6 +74,13 @@ status hive__take_copies(struct catalog_context *context);
 
 /* --- names.c --- */
 
+/* 0 deletes the name. */
+status hive__set_name(struct catalog_context *context, const struct catalog__place *place,
+                      uint64_t id);
+/* ALREADY_EXISTS: another warehouse of the caller's catalog has the name. */
+status hive__need_free_name(struct catalog_context *context, const struct catalog__place *place);
+/* ILLEGAL_ARGUMENT: Hive's clients could not ask for the name. */
+status hive__check_name(struct catalog_context *context, const struct catalog_ident *ident);
 status hive__get_number(struct catalog_context *context, const struct key *key, uint64_t *out);
 /* 0 deletes the row. */
 status hive__put_number(struct catalog_context *context, const struct key *key, uint64_t number);

@@ -13,7 +13,7 @@
 
 enum row_kind { DUE = 'd', KEPT = 'k' };
 
-static const char *const kind_names[] = {"dropped", "moved", "copying", "abandoned"};
+static const char *const kind_names[] = {"dropped", "moved", "copying", "abandoned", "truncated"};
 #define ROW(name, kind, member, flags) FIELD(struct catalog_leftover, name, kind, member, flags)
 static const struct field row_items[] = {
     ROW("folder", FIELD_TEXT, folder, FIELD_NEEDED),

@@ -13,9 +13,10 @@
 
 enum catalog_leftover_kind {
     CATALOG_LEFTOVER_DROPPED,
-    CATALOG_LEFTOVER_MOVED,    /* the old files after a rename */
-    CATALOG_LEFTOVER_COPYING,  /* the copies of a rename that may still succeed */
-    CATALOG_LEFTOVER_ABANDONED /* the copies of a rename that cannot succeed any more */
+    CATALOG_LEFTOVER_MOVED,     /* the old files after a rename */
+    CATALOG_LEFTOVER_COPYING,   /* the copies of a rename that may still succeed */
+    CATALOG_LEFTOVER_ABANDONED, /* the copies of a rename that cannot succeed any more */
+    CATALOG_LEFTOVER_TRUNCATED  /* from CLUSTER_VERSION_0_4_2 on; it always has a `top` */
 };
 
 /* All locations are canonical. */

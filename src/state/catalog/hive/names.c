@@ -69,6 +69,53 @@ status catalog_hive_find(struct catalog_context *context, struct catalog_hive_ta
     return found ? OK : FAIL(context->diag, CORRUPT, "a Hive table has a name and no row");
 }
 
+status catalog_hive_database(struct catalog_context *context, uint32_t warehouse, struct str name,
+                             const struct json **out_properties)
+{
+    struct key key = key_child(warehouse, KEY_NAMESPACE, 0, name);
+    const struct json *row = NULL;
+    uint64_t id = 0;
+
+    TRY(names__row(context, &key, name, &row, &id));
+    *out_properties = json_get(row, "properties");
+    return OK;
+}
+
+status hive__set_name(struct catalog_context *context, const struct catalog__place *place,
+                      uint64_t id)
+{
+    struct key key =
+        key_child(place->warehouse.id, KEY_HIVE_NAME, place->namespace_id, place->ident.name);
+
+    return id == 0 ? kv_delete(context->batch, key_str(&key), context->diag)
+                   : names__put(context, &key, place->ident.name, id);
+}
+
+status hive__check_name(struct catalog_context *context, const struct catalog_ident *ident)
+{
+    if (ident->level_count == 1 && hive_can_name(ident->levels[0]) && hive_can_name(ident->name) &&
+        hive_is_valid_name(ident->name))
+        return OK;
+    return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                "A Hive table needs a namespace of one level, and a name of ASCII characters "
+                "without capital letters");
+}
+
+status hive__need_free_name(struct catalog_context *context, const struct catalog__place *place)
+{
+    for (size_t i = 0; context->hive != NULL && i < context->hive->member_count; i++) {
+        struct catalog_hive_table other = {context->hive->members[i].id,
+                                           .database = place->ident.levels[0],
+                                           .name = place->ident.name};
+        if (other.warehouse != place->warehouse.id)
+            TRY(catalog_hive_find(context, &other));
+        if (other.object != CATALOG_HIVE_NONE)
+            return FAIL(context->diag, ALREADY_EXISTS, "Table already exists: %.*s",
+                        STR_ARG(place->dotted));
+    }
+    return OK;
+}
+
 /* --- lists --- */
 
 static status list_kind(struct catalog_context *context, const struct key *prefix,

@@ -143,9 +143,16 @@ static status change_one(struct writer *writer, const struct catalog_hive_change
         catalog_hive_write_location(&writer->row, &old);
     if (found != (change->before.data != NULL) || !str_eq(buf_view(&writer->row), change->before))
         return hive__stale(context);
+    if (found && change->seen.size > 0 &&
+        !(str_starts(change->seen, old.fields) &&
+          str_eq(str_from_pos(change->seen, old.fields.size), old.storage)))
+        return hive__stale(context);
+    if (change->partition.type == HIVE_ABSENT || change->loses_files)
+        TRY(hive__drop_statistics(context, writer->table, change->name, change->heir));
     if (change->is_outside && change->location.size > 0)
         TRY(claims__take_for_partition(context, warehouse, writer->table->id, change->location));
-    if (change->partition.type != HIVE_ABSENT && !str_eq(change->location, change->before))
+    if (change->partition.type != HIVE_ABSENT &&
+        (change->loses_files || !str_eq(change->location, change->before)))
         TRY(hive__need_clear(context, warehouse, change->location));
     if (change->loses_files)
         TRY(leave(writer, change));

@@ -9,6 +9,7 @@
  */
 #include "state/catalog/claims/claims.h"
 #include "state/catalog/hive/hive_internal.h"
+#include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"
 
@@ -18,13 +19,43 @@ status hive__stale(struct catalog_context *context)
     return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
 }
 
+status hive__note_import(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, id, PART_IMPORTED_VERSION);
+    struct catalog_holding now;
+    bool is_stored = false;
+
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_2, context->diag, &is_stored));
+    TRY(catalog_holding_get(context, warehouse, id, &now));
+    return is_stored ? hive__put_number(context, &key, now.version + 1) : OK;
+}
+
+status catalog_hive_has_own_changes(struct catalog_context *context,
+                                    const struct catalog_hive_table *table, bool *out)
+{
+    struct key key = key_part(table->warehouse, KEY_TABLE, table->id, PART_IMPORTED_VERSION);
+    struct catalog_holding now;
+    uint64_t noted = 0;
+    bool is_imported = false;
+
+    TRY(catalog_holding_get(context, table->warehouse, table->id, &now));
+    TRY(hive__get_number(context, &key, &noted));
+    TRY(owner_is_imported(context, table->warehouse, table->id, &is_imported));
+    *out = noted != 0 ? noted != now.version + 1 : !is_imported && !hive_is_view(table->table);
+    return OK;
+}
+
 static status next_version(struct catalog_context *context, const struct catalog_hive_table *table)
 {
     struct key key = key_part(table->warehouse, KEY_TABLE, table->id, PART_HIVE_VERSION);
     uint64_t version = 0;
 
     TRY(hive__get_number(context, &key, &version));
-    return hive__put_number(context, &key, version + 1);
+    if (context->hive->seen_version != 0 && context->hive->seen_version != version)
+        return hive__stale(context);
+    TRY(hive__put_number(context, &key, version + 1));
+    return context->hive->is_imported ? hive__note_import(context, table->warehouse, table->id)
+                                      : OK;
 }
 
 /* Conditions of grants read these. */
@@ -76,26 +107,20 @@ static status put_table(struct catalog_context *context, const struct catalog_wa
     return put_properties(context, &key, wanted);
 }
 
-static status set_name(struct catalog_context *context, const struct catalog__place *place,
-                       uint64_t id)
-{
-    struct key key =
-        key_child(place->warehouse.id, KEY_HIVE_NAME, place->namespace_id, place->ident.name);
-
-    return id == 0 ? kv_delete(context->batch, key_str(&key), context->diag)
-                   : names__put(context, &key, place->ident.name, id);
-}
-
 static status create(struct catalog_context *context, const struct catalog__place *place)
 {
     struct catalog_hive_table table = {place->warehouse.id};
 
     TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_3_5, "a Hive table", context->diag));
     TRY(catalog__name_must_be_free(context, place, CATALOG_OBJECT_TABLE));
+    TRY(hive__need_free_name(context, place));
     TRY(catalog__next_id(context, table.warehouse, &table.id));
     TRY(put_table(context, &place->warehouse, &table));
-    TRY(owner_set_imported(context, table.warehouse, table.id, context->hive->is_imported));
-    return set_name(context, place, table.id);
+    TRY(owner_set_imported(context, table.warehouse, table.id,
+                           context->hive->is_imported && !hive_is_view(context->hive->table)));
+    if (context->hive->is_imported)
+        TRY(hive__note_import(context, table.warehouse, table.id));
+    return hive__set_name(context, place, table.id);
 }
 
 static status find_seen(struct catalog_context *context, const struct catalog__place *place,
@@ -124,12 +149,31 @@ static status leave(struct catalog_context *context, const struct catalog_wareho
                           catalog_hive_place(context->arena, warehouse, location), true);
 }
 
+static status truncate_whole(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_hive_table *table)
+{
+    struct str location = hive_location(table->table);
+    bool is_shared = false;
+
+    TRY(claims__is_shared(context, warehouse, table->id, location, false, &is_shared));
+    if (is_shared)
+        return FAIL(context->diag, INVALID,
+                    "Nothing was truncated, since another table lies at %.*s, in it or around it",
+                    STR_ARG(str_cut(location, 200)));
+    TRY(hive__need_clear(context, warehouse, location));
+    TRY(hive__drop_statistics(context, table, STR(""), STR("")));
+    return leftover__put(context, context->hive->left);
+}
+
 static status change(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                      struct catalog_hive_table *table)
 {
     struct catalog_hive *hive = context->hive;
     bool is_whole = hive->table.type != HIVE_ABSENT;
 
+    if (hive->column_count > 0)
+        return hive__put_statistics(context, table);
     if (!str_eq(hive->seen, is_whole ? table->table.bytes : hive_location(table->table)))
         return hive__stale(context);
     TRY(next_version(context, table));
@@ -139,22 +183,38 @@ static status change(struct catalog_context *context, const struct catalog_wareh
     if (hive->moves) {
         TRY(leave(context, warehouse, table));
         TRY(claims__give_up(context, warehouse, table->id, hive_location(table->table)));
+    } else if (hive->left != NULL) {
+        TRY(truncate_whole(context, warehouse, table));
     }
     if (hive->moves || hive->cascades)
         TRY(hive__follow_table(context, warehouse, table));
     return put_table(context, warehouse, table);
 }
 
-static status drop(struct catalog_context *context, const struct catalog__place *place,
-                   const struct catalog_hive_table *table)
+static status drop(struct catalog_context *context, const struct catalog_request *request,
+                   const struct catalog__place *place, const struct catalog_hive_table *table)
 {
     struct catalog_hive *hive = context->hive;
+    bool purges_later = request->purge && hive->left == NULL && !hive_is_view(table->table);
 
     if (!str_eq(hive->seen, table->table.bytes))
         return hive__stale(context);
+    TRY(protect__drop(context, table->warehouse, table->id, "Table", place->dotted,
+                      request->force));
+    if (purges_later && !hive_deletes_files(table->table))
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "The Hive table %.*s is external or has " HIVE_GC_ENABLED
+                    "=false, so tarn does not delete its files. Drop it without a purge",
+                    STR_ARG(place->dotted));
+    if (purges_later) {
+        TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_4_2, "this purge of a Hive table",
+                                 context->diag));
+        TRY(owner_check(context, &place->warehouse, table->id, "Deleting files"));
+    }
     TRY(leave(context, &place->warehouse, table));
-    TRY(drop__put_without_purge(context, table->warehouse, table->id));
-    return set_name(context, place, 0);
+    TRY(hive__put_dropped(context, place, table->id, purges_later,
+                          request->force || hive->left != NULL));
+    return hive__set_name(context, place, 0);
 }
 
 static status rename_to(struct catalog_context *context, const struct catalog__place *place,
@@ -164,10 +224,12 @@ static status rename_to(struct catalog_context *context, const struct catalog__p
     struct catalog_ident ident;
 
     TRY(catalog__ident_parse(context, destination, "a rename destination", &ident));
+    TRY(hive__check_name(context, &ident));
     TRY(catalog__place_find(context, &place->warehouse, &ident, &to));
+    TRY(hive__need_free_name(context, &to));
     TRY(catalog__name_must_be_free(context, &to, CATALOG_OBJECT_TABLE));
-    TRY(set_name(context, place, 0));
-    return set_name(context, &to, context->hive->id);
+    TRY(hive__set_name(context, place, 0));
+    return hive__set_name(context, &to, context->hive->id);
 }
 
 OPERATION(hive__operate)
@@ -180,9 +242,13 @@ OPERATION(hive__operate)
     TRY(catalog__place_find(context, warehouse, &request->ident, &place));
     if (request->op == CATALOG_TABLE_CREATE)
         return create(context, &place);
+    if (request->op == CATALOG_NAMESPACE_PROPERTIES)
+        return hive__change_function(context, &place);
     TRY(find_seen(context, &place, &table));
+    if (!catalog_op_mutates(request->op))
+        return request->op == CATALOG_TABLE_LOAD ? hive__describe(context, &table, out) : OK;
     if (request->op == CATALOG_TABLE_DROP)
-        return drop(context, &place, &table);
+        return drop(context, request, &place, &table);
     if (request->op != CATALOG_TABLE_RENAME)
         return change(context, warehouse, &table);
     TRY(rename_to(context, &place, json_get(request->body, "destination")));
@@ -202,6 +268,7 @@ status hive__give_way(struct catalog_context *context, const struct catalog__pla
         return FAIL(context->diag, COMMIT_FAILED,
                     "The Hive table has changed while its files were read: stop its writers, and "
                     "try again");
+    TRY(protect__drop(context, table.warehouse, table.id, "Table", place->dotted, false));
     TRY(drop__put(context, table.warehouse, table.id, CATALOG_OBJECT_TABLE, false));
-    return set_name(context, place, 0);
+    return hive__set_name(context, place, 0);
 }

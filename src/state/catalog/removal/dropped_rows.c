@@ -3,7 +3,7 @@
  * dropped_rows.c - the rows of dropped tables and views that can be restored for some time.
  *
  * Row d <id>: {"view":bool,"purge":bool,"namespace":[..],"name":"..","dropped-ms":n,
- * "expires-ms":n[,"snapshots":true]}. Row D <expires-ms> <id>: {}.
+ * "expires-ms":n[,"snapshots":true][,"hive":true]}. Row D <expires-ms> <id>: {}.
  *
  * U1  Both rows of an object are written and deleted together. While they exist, the object has all
  *     its rows, but no name and no drop job (row q). So nothing deletes its rows.
@@ -57,6 +57,7 @@ static const struct field row_items[] = {
     ROW("name", FIELD_TEXT, ident.name),
     ROW("dropped-ms", FIELD_U64, dropped_ms),
     ROW("expires-ms", FIELD_U64, expires_ms),
+    FIELD(struct catalog_dropped, "hive", FIELD_BOOL, is_hive, 0),
     FIELD(struct catalog_dropped, "snapshots", FIELD_BOOL, is_snapshots, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a dropped object's row",
                                          .row_status = STATUS_CORRUPT};
@@ -70,8 +71,8 @@ status dropped__read(struct catalog_context *context, struct str value, struct c
 
 /* --- writing and deleting --- */
 
-static status put(struct catalog_context *context, struct catalog_dropped *dropped,
-                  uint64_t keep_ms)
+status dropped__put(struct catalog_context *context, struct catalog_dropped *dropped,
+                    uint64_t keep_ms)
 {
     dropped->dropped_ms = (uint64_t)catalog_now_ms(context);
     dropped->expires_ms = dropped->dropped_ms + keep_ms;
@@ -89,7 +90,7 @@ status undrop__put(struct catalog_context *context, const struct catalog__place 
                                       .kind = kind,
                                       .purge = purge,
                                       .ident = place->ident};
-    return put(context, &dropped, place->warehouse.undrop_ms);
+    return dropped__put(context, &dropped, place->warehouse.undrop_ms);
 }
 
 status undrop__put_expired(struct catalog_context *context, const struct catalog__place *place,
@@ -100,7 +101,7 @@ status undrop__put_expired(struct catalog_context *context, const struct catalog
                                       .purge = true,
                                       .is_snapshots = true,
                                       .ident = place->ident};
-    return put(context, &dropped, keep_ms);
+    return dropped__put(context, &dropped, keep_ms);
 }
 
 status dropped__find(struct catalog_context *context, uint32_t warehouse, uint64_t id,

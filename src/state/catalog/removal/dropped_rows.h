@@ -15,3 +15,6 @@ status dropped__find(struct catalog_context *context, uint32_t warehouse, uint64
                      struct catalog_dropped *out);
 /* Deletes both rows. */
 status dropped__forget(struct catalog_context *context, const struct catalog_dropped *dropped);
+/* Writes both rows, and sets the times. */
+status dropped__put(struct catalog_context *context, struct catalog_dropped *dropped,
+                    uint64_t keep_ms);

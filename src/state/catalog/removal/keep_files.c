@@ -24,10 +24,15 @@ static status keep_purged(struct catalog_context *context, uint32_t warehouse,
     return OK;
 }
 
-status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+status drop__keep_all_files(struct catalog_context *context, uint32_t warehouse, uint64_t id)
 {
     TRY(keep_purged(context, warehouse, (struct claims_owner){.id = id}));
-    TRY(screen__leave(context, warehouse, id));
+    return screen__leave(context, warehouse, id);
+}
+
+status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    TRY(drop__keep_all_files(context, warehouse, id));
     return drop__put(context, warehouse, id, CATALOG_OBJECT_TABLE, false);
 }
 

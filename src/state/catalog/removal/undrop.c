@@ -10,6 +10,7 @@
 #include "state/catalog/administration.h"
 #include "state/catalog/claims/claims.h"
 #include "state/catalog/events/events.h"
+#include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/removal/owner.h"
 
@@ -82,11 +83,12 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         return FAIL(context->diag, INVALID, "A table or view needs a namespace");
     TRY(catalog__place_find(context, &found, &wanted, &place));
     TRY(catalog__name_must_be_free(context, &place, kind));
-    if (kind == CATALOG_OBJECT_TABLE)
+    if (kind == CATALOG_OBJECT_TABLE && !dropped.is_hive)
         TRY(claims__return(context, &found, id));
-    TRY(catalog__name_put(context, &place, kind, id));
+    TRY(dropped.is_hive ? hive__restore(context, &place, id)
+                        : catalog__name_put(context, &place, kind, id));
     TRY(dropped__forget(context, &dropped));
-    TRY(events__undropped(context, &found, &wanted, dropped.kind, id));
+    TRY(events__undropped(context, &found, &wanted, dropped.kind, dropped.is_hive ? 0 : id));
     *out_ident = wanted;
     return OK;
 }
@@ -94,6 +96,8 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
 static status end(struct catalog_context *context, const struct catalog_dropped *dropped)
 {
     TRY(dropped__forget(context, dropped));
+    if (dropped->is_hive)
+        return hive__end_dropped(context, dropped);
     if (dropped->kind == CATALOG_OBJECT_TABLE && !dropped->purge && !dropped->is_snapshots)
         return drop__put_without_purge(context, dropped->warehouse, dropped->id);
     return drop__put(context, dropped->warehouse, dropped->id, dropped->kind, dropped->purge);

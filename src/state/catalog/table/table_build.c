@@ -296,6 +296,7 @@ status table__header_put(struct table_edit *edit)
     if (!str_eq(edit->now.location, edit->base.location)) {
         TRY(claims__clear(edit->context, &edit->place->warehouse, edit->now.location,
                           CLAIMS_AS_LOCATION));
+        edit->context->shares_folder &= edit->now.delta_mode == 0;
         TRY(claims__take(
             edit->context, &edit->place->warehouse,
             (struct claims_owner){edit->id, .is_followed = table__is_followed(&edit->now)},

@@ -51,6 +51,7 @@ static const struct field row_items[] = {
     ROW("protected", FIELD_BOOL, warehouse.is_protected, 0),
     ROW("plain-layout", FIELD_BOOL, is_plain, 0),
     ROW("shared-locations", FIELD_BOOL, warehouse.shares_locations, 0),
+    ROW("hive-includes", FIELD_TEXT, warehouse.hive_includes, 0),
     ROW("claims", FIELD_BOOL, warehouse.has_claims, 0),
     ROW("plans-scans", FIELD_BOOL, warehouse.plans_scans, 0),
     ROW("gzip-metadata", FIELD_BOOL, warehouse.gzips_metadata, 0),

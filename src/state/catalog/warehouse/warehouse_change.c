@@ -44,6 +44,26 @@ static status must_fit(struct catalog_context *context,
     return OK;
 }
 
+static status change_hive_includes(struct catalog_context *context, struct str names,
+                                   struct catalog_warehouse *warehouse)
+{
+    enum { INCLUDES_MAX = 256 };
+    struct catalog_warehouse other;
+    size_t count = 0;
+    warehouse->hive_includes = names;
+    for (struct str name; names.size > 0 && str_split(&names, ',', &name);) {
+        if (++count > INCLUDES_MAX)
+            return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                        "hive-includes names at most %d warehouses", INCLUDES_MAX);
+        TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_4_2,
+                                 "a Metastore of several warehouses", context->diag));
+        TRY(warehouse__check_name(context, name));
+        TRY(catalog_warehouse_get(context->view, context->arena, name, context->options,
+                                  context->diag, &other));
+    }
+    return OK;
+}
+
 status catalog_warehouse_change(struct catalog_context *context,
                                 const struct catalog_warehouse_change *change,
                                 struct catalog_warehouse *out)
@@ -75,6 +95,8 @@ status catalog_warehouse_change(struct catalog_context *context,
         warehouse.layout = change->layout;
     if (change->has_shares_locations)
         warehouse.shares_locations = change->shares_locations;
+    if (change->has_hive_includes)
+        TRY(change_hive_includes(context, change->hive_includes, &warehouse));
     if (!found)
         TRY(warehouse__begin(context, &warehouse));
     if (change->has_undrop) {

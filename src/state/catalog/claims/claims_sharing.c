@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * claims_sharing.c - tables that have exactly the same folder.
+ *
+ * Iceberg's Hive clients derive a new table's folder from its name, and write there before they
+ * call the catalog. So a job that builds a table and renames it comes to the same folder each
+ * night. That is safe, since every deletion reads the other tables in its folder
+ * (removal/overlapping_tables.c).
+ */
+#include "state/catalog/claims/claims_internal.h"
+#include "state/catalog/hive/hive.h"
+#include "state/catalog/removal/holdings.h"
+
+/* Finds the objects at the path. *out_is_nested: further objects lie in it or around it. */
+static status look_exactly(struct claims_search *search, struct str path, bool *out_is_nested)
+{
+    struct claims_search near = *search;
+
+    *out_is_nested = false;
+    TRY(claims__look_at(search, path));
+    TRY(claims__look_up(&near, path));
+    TRY(claims__look_down(&near, path));
+    for (size_t i = 0; i < near.count && !*out_is_nested; i++) {
+        /* One table may have several locations, and a staged table has no claim yet. */
+        *out_is_nested = search->count > 0 || near.found[i].id != near.found[0].id;
+        for (size_t k = 0; k < search->count; k++)
+            *out_is_nested &= near.found[i].id != search->found[k].id;
+    }
+    return OK;
+}
+
+status claims__may_join(struct catalog_context *context, uint32_t warehouse,
+                        struct claims_owner owner, struct str path, bool *out)
+{
+    struct claims_search search = {context, warehouse,
+                                   CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS | CLAIMS_HIVE,
+                                   owner.id, .max = SIZE_MAX};
+    const struct catalog_hive *hive = context->hive;
+    bool is_nested = false;
+
+    TRY(look_exactly(&search, path, &is_nested));
+    *out = !is_nested && search.count > 0;
+    for (size_t i = 0; i < search.count && *out; i++) {
+        struct catalog_holding other;
+        TRY(catalog_holding_get(context, warehouse, search.found[i].id, &other));
+        /* claims__guard_location judges the files of a dropped table. */
+        bool is_allowed =
+            context->guard.user.size == 0 || context->guard.may_locate ||
+            other.standing == CATALOG_DROPPED ||
+            (hive != NULL && catalog_hive_has_id(hive->writable, hive->writable_count, other.id));
+        /* Delta's and Hudi's clients take all files in the folder for their table's. */
+        *out = is_allowed && !other.has_delta_log && !other.is_followed;
+    }
+    return OK;
+}
+
+status catalog_location_is_shared(struct catalog_context *context,
+                                  const struct catalog_warehouse *warehouse, struct str location,
+                                  struct buf *out_tables, bool *out)
+{
+    struct claims_search search = {context, warehouse->id, CLAIMS_TABLES, .max = SIZE_MAX};
+    struct str path;
+
+    *out = true;
+    if (warehouse->shares_locations || !warehouse->has_claims)
+        return OK;
+    TRY(claims__path(context, warehouse, location, &path));
+    TRY(look_exactly(&search, path, out));
+    for (size_t i = 0; i < search.count; i++) {
+        struct catalog_holding table = {.standing = CATALOG_NAMED};
+        if (search.count > 1)
+            TRY(catalog_holding_get(context, warehouse->id, search.found[i].id, &table));
+        if (table.standing == CATALOG_NAMED)
+            buf_append(out_tables, &search.found[i].id, sizeof(uint64_t));
+    }
+    TRY(buf_finish(out_tables, "the tables in a folder", context->diag));
+    if (*out || context->guard.user.size == 0)
+        return OK;
+    return claims__is_in_folder_of_other(context, warehouse->id,
+                                         search.count > 0 ? search.found[0].id : 0, path, out);
+}
