@@ -58,6 +58,24 @@ def partition(name, *values, location=None, database="ns"):
     return t.Partition(list(values), database, name, sd=storage(location=location), parameters={})
 
 
+def function(name, code="org.example.Upper", database="ns"):
+    return t.Function(name, database, code, "etl", t.PrincipalType.USER, 0, t.FunctionType.JAVA,
+                      [t.ResourceUri(t.ResourceType.JAR, "s3://jars/upper.jar")])
+
+
+def statistics(name, low, high, part=None):
+    """Of the column `id`, with one NULL."""
+    figures = t.ColumnStatisticsData(longStats=t.LongColumnStatsData(low, high, 1, high - low))
+    return t.ColumnStatistics(t.ColumnStatisticsDesc(part is None, "ns", name, part),
+                              [t.ColumnStatisticsObj("id", "bigint", figures)], engine="hive")
+
+
+def alter(hive, name, change):
+    """`change` gets the table's struct, and changes it."""
+    change(entry := get(hive, name))
+    hive.alter_table("ns", name, entry)
+
+
 def get(hive, name, database="ns"):
     return hive.get_table_req(t.GetTableRequest(database, name)).table
 

@@ -35,11 +35,21 @@ def test_grants_audit_and_events():
             door.get(hive, "hidden")
         catalog = door.catalog(lake.hive_port)
         catalog.load_table("ns.t").append(rows(2))
-        hive.add_partition(door.partition("h", "1"))
+        part = hive.add_partition(door.partition("h", "1"))
+        part.parameters["numRows"] = "5"
+        hive.alter_partition("ns", "h", part)
+        hive.update_table_column_statistics(door.statistics("h", 1, 2))
+        admin.tarn("grant", "describe", "on", "table", "ns.h", "to", "guest")
+        with refused("has no statistics"):
+            door.over_http(lake.uri, lake.user("guest").token).get_table_column_statistics(
+                "ns", "h", "id")
+        part.sd.cols.pop()
         for forbidden in (lambda: catalog.load_table("ns.t").delete("id = 1"),
                           lambda: hive.drop_partition("ns", "h", ["1"], True),
                           lambda: hive.add_partition(door.partition(
                               "h", "2", location=admin.folder("hidden"))),
+                          lambda: hive.alter_partition("ns", "h", part),
+                          lambda: hive.create_function(door.function("f")),
                           lambda: hive.drop_table("ns", "t", True),
                           lambda: door.lock(hive, "new"),
                           lambda: hive.create_table(door.table("new"))):

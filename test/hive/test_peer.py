@@ -10,7 +10,8 @@ from test_import import migrate
 
 CLASSES = ["TestDatabases", "TestTablesCreateDropAlterTruncate", "TestTablesGetExists",
            "TestTablesList", "TestGetTableMeta", "TestAddPartitions", "TestAlterPartitions",
-           "TestDropPartitions", "TestGetPartitions", "TestListPartitions"]
+           "TestDropPartitions", "TestGetPartitions", "TestListPartitions", "TestFunctions",
+           "TestAppendPartitions", "TestAddPartitionsFromPartSpec"]
 
 
 def test_import():

@@ -83,13 +83,14 @@ static struct str failure(struct hive_call *self, status result)
             TEXT("path", self->call.exchange->path), CSTR("code", status_name(result.code)),
             TEXT("why", text), TEXT("request_id", self->call.exchange->request_id));
     /* Hive's client retries after INTERNAL_ERROR, so send it only if a retry is safe (A1). */
-    return exception(
-        self->arena, &self->message,
-        is_passing ? 0 : field_of(self->method, self->thrown != 0 ? thrown : letters_of(result)),
-        self->method == NULL ? UNKNOWN_METHOD
-        : is_passing         ? INTERNAL_ERROR
-                             : INVALID_PROTOCOL,
-        text);
+    return exception(self->arena, &self->message,
+                     is_passing || self->thrown == 'U'
+                         ? 0
+                         : field_of(self->method, self->thrown != 0 ? thrown : letters_of(result)),
+                     self->method == NULL || self->thrown == 'U' ? UNKNOWN_METHOD
+                     : is_passing                                ? INTERNAL_ERROR
+                                                                 : INVALID_PROTOCOL,
+                     text);
 }
 
 void hive__answer(struct hive_call *self, status result)

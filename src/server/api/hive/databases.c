@@ -12,6 +12,8 @@
 #define OWNER_TYPE "hive.metastore.database.owner-type"
 /* The location as the client has spelled it. Only this one may lie outside the warehouse. */
 #define SPELLED "hive.location"
+#define MANAGED "hive.managed-location"
+#define CREATED "hive.created"
 
 static const char *const owner_types[] = {NULL, "USER", "ROLE", "GROUP"};
 
@@ -31,6 +33,7 @@ static struct str text_of(const struct json *properties, const char *name)
 static bool is_own_property(struct str name)
 {
     return str_is(name, "comment") || str_is(name, "location") || str_is(name, SPELLED) ||
+           str_is(name, MANAGED) || str_is(name, CREATED) || str_is(name, HIVE_EXTENSION) ||
            str_is(name, OWNER) || str_is(name, OWNER_TYPE);
 }
 
@@ -45,7 +48,17 @@ static status load(struct hive_call *self, const struct json **out)
     *out = NULL;
     if (is_ok(result))
         result = catalog_read(&self->context, &request, &response);
-    if (result.code == STATUS_NO_SUCH_NAMESPACE) {
+    /* The caller may see only an extension. */
+    for (size_t i = 0;
+         status_class_of(result.code) == CLASS_NOT_FOUND && self->table.database.size > 0 &&
+         self->member_count > 1 && i < self->member_count && !is_default(self);
+         i++) {
+        diag_reset(self->diag);
+        request.warehouse = self->members[i].name;
+        if (is_ok(result = hive__check(self, &request)))
+            result = catalog_read(&self->context, &request, &response);
+    }
+    if (status_class_of(result.code) == CLASS_NOT_FOUND) {
         diag_reset(self->diag);
         return is_default(self)
                    ? OK
@@ -75,23 +88,27 @@ static status folder_of(struct hive_call *self, const struct json *properties, s
 
 status hive__database_folder(struct hive_call *self, struct str *out)
 {
+    const struct catalog_warehouse used = self->warehouse, *member = NULL;
     const struct json *properties;
 
-    TRY(load(self, &properties));
-    return folder_of(self, properties, out);
+    TRY(hive__member_of_database(self, &self->context, self->table.database, &member));
+    hive__use(self, member);
+    status result = load(self, &properties);
+    if (is_ok(result))
+        result = folder_of(self, properties, out);
+    hive__use(self, &used);
+    return result;
 }
 
-status hive__get_database(struct hive_call *self)
+static status write_database(struct hive_call *self)
 {
     const struct json *properties, *value;
     struct buf *out = &self->out;
     struct str name, text;
-    int64_t type = 1;
+    int64_t type = 1, created_s = 0;
 
-    TRY(hive__take_names(self));
     TRY(load(self, &properties));
     TRY(folder_of(self, properties, &text));
-    hive_put_head(out, HIVE_STRUCT, self->result);
     hive_put_text(out, DATABASE_NAME, self->table.database);
     hive_put_text(out, DATABASE_DESCRIPTION, text_of(properties, "comment"));
     hive_put_text(out, DATABASE_LOCATION, text);
@@ -105,10 +122,19 @@ status hive__get_database(struct hive_call *self)
         type = str_is(text_of(properties, OWNER_TYPE), owner_types[i]) ? i : type;
     hive_put_number(out, HIVE_I32, DATABASE_OWNER_TYPE, type);
     hive_put_text(out, DATABASE_CATALOG, self->table.catalog);
-    hive_put_number(out, HIVE_I32, DATABASE_CREATED, 0);
+    (void)str_to_i64(text_of(properties, CREATED), &created_s);
+    hive_put_number(out, HIVE_I32, DATABASE_CREATED, created_s);
+    hive_put_text(out, DATABASE_MANAGED_LOCATION, text_of(properties, MANAGED));
     hive_put_number(out, HIVE_I32, DATABASE_TYPE, 1);
     hive_put_end(out);
     return OK;
+}
+
+status hive__get_database(struct hive_call *self)
+{
+    TRY(hive__take_names(self));
+    hive_put_head(&self->out, HIVE_STRUCT, self->result);
+    return write_database(self);
 }
 
 /* --- lists --- */
@@ -117,23 +143,28 @@ status hive__list_databases(struct hive_call *self, struct str pattern, struct b
 {
     const struct catalog_hive_name always = {STR(HIVE_DEFAULT_DATABASE)};
     struct buf all = hive__buf(self);
-    bool has_default = false;
 
-    TRY(hive__name(self, STR(""), pattern, STR("")));
+    TRY(hive__name(self, hive__text(self, 'c'), pattern, STR("")));
     pattern = self->table.database.size > 0 || str_ends(pattern, STR("#!")) ? self->table.database
                                                                             : STR("*");
-    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LIST);
-    TRY(hive__check(self, &request));
-    TRY(catalog_hive_list(&self->context, self->warehouse.id, STR(""), request.filter, NULL, &all));
-    const struct catalog_hive_name *names = BUF_ITEMS(all, struct catalog_hive_name);
-    size_t count = BUF_COUNT(all, struct catalog_hive_name);
-    for (size_t i = 0; i < count || !has_default;) {
-        int order = has_default ? -1 : i == count ? 1 : str_cmp(names[i].name, always.name);
-        const struct catalog_hive_name *next = order > 0 ? &always : &names[i++];
-        has_default |= order >= 0;
-        if (hive_pattern_matches(pattern, next->name))
-            buf_append(out, next, sizeof(*next));
+    TRY(hive_pattern_check(pattern, false, self->diag));
+    buf_append(&all, &always, sizeof(always));
+    for (size_t i = 0; i < self->member_count; i++) {
+        hive__use(self, &self->members[i]);
+        struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LIST);
+        status allowed = hive__check(self, &request);
+        if (allowed.code == STATUS_NO_SUCH_WAREHOUSE) {
+            diag_reset(self->diag);
+            continue;
+        }
+        TRY(allowed);
+        TRY(catalog_hive_list(&self->context, self->warehouse.id, STR(""), request.filter, NULL,
+                              &all));
     }
+    const struct catalog_hive_name *names = BUF_ITEMS(all, struct catalog_hive_name);
+    for (size_t i = 0; i < BUF_COUNT(all, struct catalog_hive_name); i++)
+        if (hive_pattern_matches(pattern, names[i].name))
+            buf_append(out, &names[i], sizeof(*names));
     return buf_finish(out, "a list", self->diag);
 }
 
@@ -145,9 +176,18 @@ status hive__get_databases(struct hive_call *self)
     if (listed.code != STATUS_NO_SUCH_WAREHOUSE || self->table.catalog.data == NULL ||
         str_is(self->table.catalog, HIVE_CATALOG))
         TRY(listed);
-    struct hive_items list = hive_list_begin(&self->out, self->result, HIVE_TEXT);
-    for (; list.count < BUF_COUNT(names, struct catalog_hive_name); list.count++)
-        hive_put_item(&self->out, BUF_ITEMS(names, struct catalog_hive_name)[list.count].name);
+    bool is_whole = (self->method->flags & HIVE_REQUEST) != 0;
+    struct hive_items list =
+        hive_list_begin(&self->out, self->result, is_whole ? HIVE_STRUCT : HIVE_TEXT);
+    for (; list.count < BUF_COUNT(names, struct catalog_hive_name); list.count++) {
+        struct str name = BUF_ITEMS(names, struct catalog_hive_name)[list.count].name;
+        if (is_whole) {
+            TRY(hive__name(self, self->table.catalog, name, STR("")));
+            TRY(write_database(self));
+        } else {
+            hive_put_item(&self->out, name);
+        }
+    }
     hive_items_end(&self->out, list);
     return OK;
 }
@@ -168,7 +208,6 @@ static status write_properties(struct hive_call *self, struct hive_value databas
     struct str location, inside, usual;
     struct hive_value value;
 
-    jw_object(w);
     for (struct hive_iter iter = hive_iter(hive_field(database, DATABASE_PARAMETERS, HIVE_MAP));
          hive_next(&iter, &value);) {
         if (is_own_property(hive_as_text(iter.key)))
@@ -177,6 +216,7 @@ static status write_properties(struct hive_call *self, struct hive_value databas
         jw_str(w, hive_as_text(value));
     }
     put(w, "comment", hive_text(database, DATABASE_DESCRIPTION));
+    put(w, MANAGED, hive_text(database, DATABASE_MANAGED_LOCATION));
     put(w, OWNER, hive_text(database, DATABASE_OWNER));
     put(w, OWNER_TYPE,
         str_from(type > 1 && type < COUNTOF(owner_types) ? owner_types[type] : NULL));
@@ -190,11 +230,10 @@ static status write_properties(struct hive_call *self, struct hive_value databas
         put(w, "location", inside);
         put(w, SPELLED, str_eq(usual, location) ? (struct str){NULL, 0} : location);
     }
-    jw_end(w);
     return OK;
 }
 
-static status create(struct hive_call *self, struct hive_value database)
+static status create(struct hive_call *self, struct hive_value database, bool is_extension)
 {
     struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_CREATE);
     struct buf body = hive__buf(self);
@@ -206,8 +245,11 @@ static status create(struct hive_call *self, struct hive_value database)
     jw_put_array(&w, "namespace");
     jw_str(&w, self->table.database);
     jw_end(&w);
-    jw_key(&w, "properties");
+    jw_put_object(&w, "properties");
     TRY(write_properties(self, database, &w));
+    put(&w, is_extension ? HIVE_EXTENSION : CREATED,
+        is_extension ? STR("true") : arena_printf(self->arena, "%" PRId64, hive__now_s(self)));
+    jw_end(&w);
     jw_end(&w);
     TRY(hive__parse(self, &body, &request.body));
     TRY(hive__submit(self, &request));
@@ -216,15 +258,23 @@ static status create(struct hive_call *self, struct hive_value database)
     return OK;
 }
 
-status hive__make_default(struct hive_call *self)
+status hive__make_namespace(struct hive_call *self)
 {
     const struct json *properties;
+    const struct catalog_warehouse *member = NULL;
+    struct str folder;
     bool had_written = self->has_written;
 
-    if (!is_default(self))
+    if ((!is_default(self) && self->member_count == 1) || hive__is_rehearsal(self) ||
+        self->table.database.size == 0)
         return OK;
-    TRY(load(self, &properties));
-    status made = properties != NULL ? OK : create(self, (struct hive_value){HIVE_ABSENT});
+    TRY(catalog_hive_database(&self->context, self->warehouse.id, self->table.database,
+                              &properties));
+    if (properties != NULL)
+        return OK;
+    TRY(hive__database_folder(self, &folder));
+    TRY(hive__member_of_database(self, &self->context, self->table.database, &member));
+    status made = create(self, (struct hive_value){HIVE_ABSENT}, member->id != self->warehouse.id);
     self->has_written = had_written; /* for the client it was there before */
     if (made.code != STATUS_ALREADY_EXISTS || self->snapshot == NULL)
         return made;
@@ -248,7 +298,11 @@ status hive__create_database(struct hive_call *self)
     self->thrown = 0;
     if (is_default(self))
         return FAIL(self->diag, ALREADY_EXISTS, "Database default already exists");
-    return create(self, self->fields);
+    const struct json *there = NULL;
+    TRY(catalog_hive_database(&self->context, self->warehouse.id, self->table.database, &there));
+    if (there == NULL)
+        hive__use_member_at(self, hive_text(self->fields, DATABASE_LOCATION));
+    return create(self, self->fields, false);
 }
 
 status hive__alter_database(struct hive_call *self)
@@ -262,10 +316,12 @@ status hive__alter_database(struct hive_call *self)
     TRY(hive__take_names(self));
     if (hive_text(database, DATABASE_NAME).data == NULL)
         return FAIL(self->diag, INVALID, "Database name cannot be null.");
-    TRY(hive__make_default(self));
+    TRY(hive__make_namespace(self));
     TRY(load(self, &before));
     json_writer_init(&w, &wanted);
+    jw_object(&w);
     TRY(write_properties(self, database, &w));
+    jw_end(&w);
     TRY(hive__parse(self, &wanted, &after));
     TRY(folder_of(self, before, &was));
     TRY(hive__spell(self, hive_text(database, DATABASE_LOCATION), &is));
@@ -280,7 +336,7 @@ status hive__alter_database(struct hive_call *self)
     jw_put_array(&w, "removals");
     for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);)
         if (json_get_str(after, name) == NULL && !str_is(name, "location") &&
-            !str_is(name, "comment") &&
+            !str_is(name, "comment") && !str_is(name, CREATED) && !str_is(name, MANAGED) &&
             !(str_is(name, OWNER_TYPE) && hive_number(database, DATABASE_OWNER_TYPE, 0) == 0) &&
             !(kept[0] != NULL && str_is(name, SPELLED)))
             jw_str(&w, name);

@@ -11,11 +11,10 @@ static status check_table(struct hive_call *self)
     bool is_protected = false;
 
     TRY(hive__check_drop(self, hive__flag(self, 'x')));
-    if (self->table.object != CATALOG_HIVE_OWN)
-        TRY(catalog_is_protected(&self->context, self->warehouse.name,
-                                 self->table.object == CATALOG_HIVE_VIEW ? CATALOG_OBJECT_VIEW
-                                                                         : CATALOG_OBJECT_TABLE,
-                                 &request.ident, &is_protected));
+    TRY(catalog_is_protected(&self->context, self->warehouse.name,
+                             self->table.object == CATALOG_HIVE_VIEW ? CATALOG_OBJECT_VIEW
+                                                                     : CATALOG_OBJECT_TABLE,
+                             &request.ident, &is_protected));
     return !is_protected
                ? OK
                : FAIL(self->diag, PROTECTED,
@@ -34,8 +33,6 @@ static status drop_tables(struct hive_call *self)
 
     TRY(hive__list_tables(self, &names));
     size_t count = BUF_COUNT(names, struct catalog_hive_name);
-    TRY(catalog_hive_check_contents(&self->context, self->warehouse.id, self->table.database,
-                                    count));
     for (int pass = CHECK; pass <= DROP_OWN; pass++) {
         for (size_t i = 0; i < count; i++) {
             const struct catalog_hive_name *name = &BUF_ITEMS(names, struct catalog_hive_name)[i];
@@ -47,6 +44,55 @@ static status drop_tables(struct hive_call *self)
         }
     }
     return OK;
+}
+
+/* If a check fails, the drop itself is refused for the same reason, and leaves its audit record. */
+static status check_namespace(struct hive_call *self)
+{
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_DROP);
+    struct catalog_request change = hive__request(self, CATALOG_NAMESPACE_PROPERTIES);
+    struct buf names = hive__buf(self), functions = hive__buf(self);
+    bool is_protected = false;
+
+    TRY(hive__try(self, &request));
+    TRY(catalog_is_protected(&self->context, self->warehouse.name, CATALOG_OBJECT_NAMESPACE,
+                             &request.ident, &is_protected));
+    TRY(hive__list_tables_here(self, &names));
+    TRY(catalog_hive_functions(&self->context, self->warehouse.id, self->table.database, STR(""),
+                               &functions));
+    if (is_protected || (!hive__flag(self, 'k') && names.size + functions.size > 0))
+        return hive__submit(self, &request);
+    if (functions.size > 0)
+        TRY(hive__check(self, &change));
+    return catalog_hive_check_contents(&self->context, self->warehouse.id, self->table.database,
+                                       BUF_COUNT(names, struct catalog_hive_name));
+}
+
+static status drop_namespace(struct hive_call *self)
+{
+    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_DROP);
+
+    if (hive__flag(self, 'k'))
+        TRY(hive__drop_functions(self));
+    return hive__submit(self, &request);
+}
+
+/* The extensions come first. */
+static status each_namespace(struct hive_call *self, hive_run *run)
+{
+    const struct catalog_warehouse *own = NULL;
+
+    TRY(hive__member_of_database(self, &self->context, self->table.database, &own));
+    for (size_t i = 0; i < self->member_count; i++) {
+        const struct json *properties = NULL;
+        hive__use(self, &self->members[i]);
+        TRY(catalog_hive_database(&self->context, self->warehouse.id, self->table.database,
+                                  &properties));
+        if (properties != NULL && self->warehouse.id != own->id)
+            TRY(run(self));
+    }
+    hive__use(self, own);
+    return run(self);
 }
 
 status hive__drop_database(struct hive_call *self)
@@ -62,17 +108,10 @@ status hive__drop_database(struct hive_call *self)
     if (str_is(self->table.database, HIVE_DEFAULT_DATABASE))
         return FAIL(self->diag, INVALID, "Can not drop default database in catalog %.*s",
                     STR_ARG(str_cut(self->table.catalog, 128)));
-    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_DROP);
-    struct catalog_request copy = request;
-    bool is_protected = false;
-    if (hive__flag(self, 'k') && is_ok(hive__check(self, &copy))) {
-        TRY(catalog_is_protected(&self->context, self->warehouse.name, CATALOG_OBJECT_NAMESPACE,
-                                 &request.ident, &is_protected));
-        if (!is_protected)
-            TRY(drop_tables(self));
-    }
-    diag_reset(self->diag);
-    TRY(hive__submit(self, &request));
+    TRY(each_namespace(self, check_namespace));
+    if (hive__flag(self, 'k'))
+        TRY(drop_tables(self));
+    TRY(each_namespace(self, drop_namespace));
     if (hive__flag(self, 'x'))
         hive__remove_folder(self, folder);
     return OK;

@@ -43,6 +43,20 @@ status hive__plan_drop(struct hive_call *self, struct str location, bool is_part
     return OK;
 }
 
+status hive__plan_truncation(struct hive_call *self, struct str location,
+                             struct catalog_leftover *out)
+{
+    TRY(describe(self, CATALOG_LEFTOVER_TRUNCATED, location, true, out));
+    struct hive_walk walk = {hive__find_holder, hive_leftovers_order(out)};
+    TRY(hive__walk(self, out->folder, &walk));
+    out->newest_ms = walk.found.newest_ms;
+    if (walk.holder.size == 0)
+        return OK;
+    return FAIL(self->diag, INVALID,
+                "Nothing was truncated, since another table needs some of the files in %.*s",
+                STR_ARG(str_cut(out->folder, 200)));
+}
+
 /* The change has happened, so a failure must not make the call run again, nor be sent on. */
 static status finish(struct hive_call *self, const struct catalog_leftover *all, size_t count)
 {

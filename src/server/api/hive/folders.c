@@ -54,7 +54,7 @@ void hive__make_folder(struct hive_call *self, struct str folder)
     struct object_store *store;
 
     folder = hive__place(self, folder);
-    if (folder.data == NULL || str_eq(folder, self->warehouse.location))
+    if (folder.data == NULL || str_eq(folder, self->warehouse.location) || hive__is_rehearsal(self))
         return;
     status made = hive__store(self, &store);
     if (is_ok(made))

@@ -140,7 +140,7 @@ static void has_snapshot(struct http_exchange *exchange)
 
 /* --- the beginning --- */
 
-static void take_arguments(struct hive_call *self)
+static status take_arguments(struct hive_call *self)
 {
     struct str letters = str_from(self->method->arguments);
     struct hive_value value;
@@ -148,13 +148,21 @@ static void take_arguments(struct hive_call *self)
     self->fields = self->message.body;
     if ((self->method->flags & HIVE_REQUEST) != 0)
         self->fields = hive_field(self->fields, 1, HIVE_STRUCT);
-    for (struct hive_iter iter = hive_iter(self->fields); hive_next(&iter, &value);)
-        if (iter.id >= 1 && (size_t)iter.id <= letters.size && letters.data[iter.id - 1] != '.')
-            self->arguments[letters.data[iter.id - 1] - 'a'] = value;
+    for (struct hive_iter iter = hive_iter(self->fields); hive_next(&iter, &value);) {
+        char letter =
+            iter.id >= 1 && (size_t)iter.id <= letters.size ? letters.data[iter.id - 1] : '.';
+        if (letter == '!' && !hive_is_none(value))
+            return FAIL(self->diag, INVALID,
+                        "Field %d of %s belongs to ACID tables, which tarn does not have", iter.id,
+                        self->method->name);
+        if (letter >= 'a')
+            self->arguments[letter - 'a'] = value;
+    }
     /* A commit to an Iceberg table is recognized when it comes again. */
     self->may_repeat = (self->method->flags & HIVE_REPEATS) != 0 ||
                        (self->method->run == hive__alter_table &&
                         hive_parameter(hive__argument(self, 'o'), HIVE_PREVIOUS_LOCATION).size > 0);
+    return OK;
 }
 
 static status parse(struct hive_call *self, struct str warehouse)
@@ -171,8 +179,7 @@ static status parse(struct hive_call *self, struct str warehouse)
                     STR_ARG(str_is_utf8(self->message.method) ? self->message.method : STR("?")));
     exchange->tracing.route_root = HIVE_PATH "/";
     exchange->tracing.route_rest = self->method->name;
-    take_arguments(self);
-    return OK;
+    return take_arguments(self);
 }
 
 static void start(struct hive_call *self)

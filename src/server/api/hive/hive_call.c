@@ -25,6 +25,30 @@ int64_t hive__now_s(const struct hive_call *self)
 
 /* --- names --- */
 
+/* The caller must see one of the catalog's warehouses. */
+static status open_catalog(struct hive_call *self, struct str name)
+{
+    struct catalog_request request = {CATALOG_CONFIG, name};
+    status allowed = hive__check(self, &request);
+    status found = catalog_warehouse_get(self->context.view, self->arena, request.warehouse,
+                                         self->context.options, is_ok(allowed) ? self->diag : NULL,
+                                         &self->warehouse);
+
+    if (!is_ok(found))
+        return is_ok(allowed) ? found : allowed;
+    TRY(hive__find_members(self, &self->warehouse));
+    for (size_t i = 1; allowed.code == STATUS_NO_SUCH_WAREHOUSE && i < self->member_count; i++) {
+        struct access_object member = access_warehouse_of(&self->members[i]);
+        bool sees = false;
+        TRY(access_sees(&self->access, &member, &sees));
+        if (sees) {
+            diag_reset(self->diag);
+            return OK;
+        }
+    }
+    return allowed;
+}
+
 status hive__name(struct hive_call *self, struct str catalog, struct str database, struct str table)
 {
     if (str_starts(database, STR("@")) && str_find(database, '#') > 0) {
@@ -38,11 +62,10 @@ status hive__name(struct hive_call *self, struct str catalog, struct str databas
                                               .name = hive_normal_name(self->arena, table)};
     if (self->table.database.data == NULL || self->table.name.data == NULL)
         return NO_MEMORY(self->diag);
-    struct catalog_request request = {CATALOG_CONFIG, is_home ? self->home : catalog};
-    TRY(hive__check(self, &request));
-    TRY(catalog_warehouse_get(self->context.view, self->arena, request.warehouse,
-                              self->context.options, self->diag, &self->warehouse));
-    self->table.warehouse = self->warehouse.id;
+    TRY(open_catalog(self, is_home ? self->home : catalog));
+    const struct catalog_warehouse *member = NULL;
+    TRY(hive__member_of_database(self, &self->context, self->table.database, &member));
+    hive__use(self, member);
     return OK;
 }
 
@@ -102,6 +125,10 @@ status hive__find(struct hive_call *self, enum catalog_op op)
 
     if (table->database.size == 0 || table->name.size == 0)
         return missing(self);
+    const struct catalog_warehouse *member = NULL;
+    TRY(hive__member_of_table(self, &self->context, *table, &member));
+    if (member != NULL)
+        hive__use(self, member);
     TRY(catalog_hive_find(&self->context, table));
     struct catalog_request request =
         hive__request(self, table->object == CATALOG_HIVE_VIEW ? CATALOG_VIEW_LOAD : op);
@@ -136,10 +163,53 @@ status hive__resume(struct hive_call *self, status result)
     return result;
 }
 
+/* A dry run of an import asks about tables whose databases it has not made. The caller then needs
+ * the privileges for a database at any location. out_first->body is NULL if the database exists. */
+static status check_rehearsal(struct hive_call *self, struct catalog_request *request,
+                              struct catalog_request *out_first)
+{
+    const struct json *properties = NULL;
+    struct buf body = hive__buf(self);
+
+    *out_first = hive__request(self, CATALOG_NAMESPACE_CREATE);
+    TRY(catalog_hive_database(&self->context, self->warehouse.id, self->table.database,
+                              &properties));
+    if (properties != NULL)
+        return hive__check(self, request);
+    buf_str(&body, STR("{\"namespace\":["));
+    json_write_string(&body, self->table.database);
+    buf_str(&body, STR("],\"properties\":{\"location\":"));
+    json_write_string(&body, self->warehouse.location);
+    buf_str(&body, STR("}}"));
+    TRY(hive__parse(self, &body, &out_first->body));
+    TRY(hive__check(self, out_first));
+    request->guard = out_first->guard;
+    return OK;
+}
+
+/* Evaluates the request into a batch that nobody proposes. */
+static status rehearse(struct hive_call *self, struct catalog_request request)
+{
+    struct catalog_context context = self->context;
+    struct catalog_response response;
+    struct catalog_request first;
+
+    TRY(check_rehearsal(self, &request, &first));
+    context.stamp = self->snapshot->meta.stamp;
+    TRY(kv_batch_create(self->arena, context.view, self->diag, &context.batch));
+    if (first.body != NULL)
+        TRY(catalog_mutate(&context, &first, &response));
+    return catalog_mutate(&context, &request, &response);
+}
+
 status hive__submit(struct hive_call *self, const struct catalog_request *request)
 {
     struct api_call *call = &self->call;
 
+    self->hive.members = self->members;
+    self->hive.member_count = self->member_count;
+    if (hive__is_rehearsal(self))
+        return rehearse(self, *request);
     hive__pause(self);
     call->request = *request;
     call->sent = request->body;
@@ -173,9 +243,11 @@ status hive__submit(struct hive_call *self, const struct catalog_request *reques
  * if the grants have changed meanwhile. */
 status hive__try(struct hive_call *self, const struct catalog_request *request)
 {
-    struct catalog_request copy = *request;
-    status allowed = hive__check(self, &copy);
+    struct catalog_request copy = *request, first;
 
+    if (hive__is_rehearsal(self))
+        return check_rehearsal(self, &copy, &first);
+    status allowed = hive__check(self, &copy);
     if (is_ok(allowed) || !self->access.was_refused)
         return allowed;
     diag_reset(self->diag);

@@ -12,18 +12,21 @@
 #include "server/background/removal/hive_leftovers.h"
 #include "state/catalog/hive/hive.h"
 
+#include <inttypes.h>
+
 struct hive_call;
 typedef status hive_run(struct hive_call *self);
 
 enum {
-    HIVE_QUICK = 1,   /* runs on the loop thread, unless it must wait */
-    HIVE_WRITES = 2,  /* runs on the leader */
-    HIVE_REPEATS = 4, /* may be sent to the next leader when its outcome is unknown */
-    HIVE_REQUEST = 8, /* its arguments are the fields of one struct */
-    HIVE_WRAPS = 16,  /* its result is the first field of a struct */
-    HIVE_SINGLE = 32, /* of one partition, and not of a list */
-    HIVE_NAMES = 64,  /* only the names of partitions */
-    HIVE_SPECS = 128  /* partitions inside a PartitionSpec */
+    HIVE_QUICK = 1,      /* runs on the loop thread, unless it must wait */
+    HIVE_WRITES = 2,     /* runs on the leader */
+    HIVE_REPEATS = 4,    /* may be sent to the next leader when its outcome is unknown */
+    HIVE_REQUEST = 8,    /* its arguments are the fields of one struct */
+    HIVE_WRAPS = 16,     /* its result is the first field of a struct */
+    HIVE_SINGLE = 32,    /* of one partition, and not of a list */
+    HIVE_NAMES = 64,     /* only the names of partitions */
+    HIVE_SPECS = 128,    /* partitions inside a PartitionSpec */
+    HIVE_REHEARSES = 256 /* checks a change, and does not make it */
 };
 
 /* methods.def explains the letters. */
@@ -32,6 +35,7 @@ struct hive_method {
     hive_run *run;
     const char *arguments, *throws;
     unsigned flags;
+    const char *lacking; /* of a method in unkept.def: its result, or what tarn lacks */
 };
 
 struct hive_call {
@@ -48,7 +52,9 @@ struct hive_call {
     struct kv_snapshot *snapshot;
     struct catalog_context context; /* reads it */
     struct access_context access;
-    struct catalog_warehouse warehouse;
+    struct catalog_warehouse warehouse; /* of the table, or else of the database */
+    struct catalog_warehouse *members;  /* of the catalog; the first one includes the others */
+    size_t member_count;
     struct catalog_warehouse *warehouses; /* all of them, once they were needed */
     size_t warehouse_count;
     struct catalog_hive_table table; /* the names that the call has */
@@ -76,6 +82,24 @@ static inline struct str hive__text(const struct hive_call *self, char letter)
 static inline bool hive__flag(const struct hive_call *self, char letter)
 {
     return hive_as_number(hive__argument(self, letter), 0) != 0;
+}
+/* From the call's environment. data == NULL: it is not set. */
+static inline struct str hive__setting(const struct hive_call *self, const char *name)
+{
+    return hive_lookup(hive_field(hive__argument(self, 'e'), 1, HIVE_MAP), name);
+}
+static inline bool hive__is_import(const struct hive_call *self)
+{
+    return str_is(hive__setting(self, HIVE_IMPORTED), "true");
+}
+static inline bool hive__is_rehearsal(const struct hive_call *self)
+{
+    return (self->method->flags & HIVE_REHEARSES) != 0;
+}
+static inline void hive__use(struct hive_call *self, const struct catalog_warehouse *warehouse)
+{
+    self->warehouse = *warehouse;
+    self->table.warehouse = warehouse->id;
 }
 /* Fails with this exception. */
 #define THROW(self, letter, ...)                                                                   \
@@ -108,6 +132,22 @@ void hive__pause(struct hive_call *self);
 status hive__resume(struct hive_call *self, status result);
 /* Checks a write in the snapshot, before any file is touched for it. */
 status hive__try(struct hive_call *self, const struct catalog_request *request);
+
+/* --- members.c: the warehouses of one catalog --- */
+
+/* Marks a namespace that only holds tables of a database in another warehouse. */
+#define HIVE_EXTENSION "hive.extension"
+/* Sets self->members. */
+status hive__find_members(struct hive_call *self, const struct catalog_warehouse *home);
+/* The member that has the database; the first one if none has it. */
+status hive__member_of_database(struct hive_call *self, struct catalog_context *context,
+                                struct str database, const struct catalog_warehouse **out);
+/* *out is NULL if no member has the table, or the catalog has only one. INVALID: several have
+ * it. */
+status hive__member_of_table(struct hive_call *self, struct catalog_context *context,
+                             struct catalog_hive_table table, const struct catalog_warehouse **out);
+/* Goes on in the member in which the location lies, if there is one. */
+void hive__use_member_at(struct hive_call *self, struct str location);
 
 /* --- answer.c --- */
 
@@ -171,6 +211,10 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
 /* Finishes the drops and renames that have left files at, in or around the location. */
 status hive__clear(struct hive_call *self, struct str location);
 
+/* Like hive__plan_drop. Fails if another table needs one of the files. */
+status hive__plan_truncation(struct hive_call *self, struct str location,
+                             struct catalog_leftover *out);
+
 /* --- locations.c --- */
 
 /* DENIED: the location overlaps another warehouse, on which the caller lacks `locate`. */
@@ -189,8 +233,9 @@ hive_run hive__get_database, hive__get_databases, hive__create_database, hive__a
 status hive__list_databases(struct hive_call *self, struct str pattern, struct buf *out);
 /* The folder of the call's database. NO_SUCH_NAMESPACE. */
 status hive__database_folder(struct hive_call *self, struct str *out);
-/* Makes the namespace "default" when it is first needed. */
-status hive__make_default(struct hive_call *self);
+/* Makes the namespace of a database that exists for Hive's clients, when the call's warehouse first
+ * needs it: "default", or a database of another member. */
+status hive__make_namespace(struct hive_call *self);
 
 /* --- drop_database.c --- */
 
@@ -199,9 +244,12 @@ hive_run hive__drop_database;
 /* --- tables_read.c --- */
 
 hive_run hive__get_table, hive__get_tables, hive__get_table_objects, hive__get_table_meta,
-    hive__filter_tables, hive__get_fields, hive__get_schema;
+    hive__filter_tables, hive__get_fields, hive__get_schema, hive__get_tables_ext,
+    hive__has_own_changes;
 /* The tables of the call's database, as struct catalog_hive_name. */
 status hive__list_tables(struct hive_call *self, struct buf *out);
+/* The same for the call's warehouse alone. */
+status hive__list_tables_here(struct hive_call *self, struct buf *out);
 /* Writes the fields and the end of Thrift's struct for self->table. */
 status hive__write_table(struct hive_call *self, bool awaits_file, struct buf *out);
 /* Whether tarn sets this parameter of an Iceberg table, or hides it. */
@@ -227,12 +275,44 @@ status hive__alter_iceberg(struct hive_call *self, struct hive_value table, stru
 /* --- partitions_read.c, partitions.c --- */
 
 hive_run hive__get_partition, hive__get_partitions, hive__get_partitions_by_names,
-    hive__count_partitions, hive__split_partition_name;
-hive_run hive__add_partitions, hive__append_partition, hive__alter_partitions,
-    hive__rename_partition, hive__drop_partition, hive__drop_partitions;
+    hive__count_partitions, hive__get_partitions_by_spec, hive__split_partition_name;
+hive_run hive__add_partitions, hive__add_partition_specs, hive__append_partition,
+    hive__alter_partitions, hive__rename_partition, hive__drop_partition, hive__drop_partitions;
 struct hive_value hive__keys(const struct hive_call *self);
 /* The name of a partition of self->table, by a list of values or by a name in any spelling. */
 status hive__partition_name(struct hive_call *self, struct hive_value given, struct str *out);
+
+/* --- partition_values.c, truncate.c --- */
+
+hive_run hive__get_partition_values, hive__truncate;
+
+/* --- projection.c --- */
+
+/* Writes the fields of a table that a GetProjectionsSpec asks for, and its end. */
+status hive__project(struct hive_call *self, struct hive_value spec, struct hive_value table);
+
+/* --- functions.c --- */
+
+hive_run hive__get_function, hive__get_functions, hive__get_all_functions, hive__create_function,
+    hive__alter_function, hive__drop_function;
+/* All those of the call's database in the call's warehouse. */
+status hive__drop_functions(struct hive_call *self);
+
+/* --- statistics.c --- */
+
+hive_run hive__set_statistics, hive__delete_statistics, hive__get_column_statistics,
+    hive__get_table_statistics, hive__get_partition_statistics, hive__aggregate_statistics;
+/* If the call asks for it, adds the field `id` with all statistics to the struct that was written
+ * last. `partition` is empty for the table's. */
+status hive__attach_statistics(struct hive_call *self, int id, struct str partition);
+/* Gives a table without partitions the number and the size of its files. Takes a new snapshot. */
+status hive__count_files(struct hive_call *self, struct str location, bool is_new,
+                         struct hive_value *ret_table);
+
+/* --- settings.c --- */
+
+hive_run hive__get_setting, hive__get_meta_setting, hive__set_meta_setting, hive__get_catalog,
+    hive__get_catalogs, hive__get_uuid;
 
 /* --- locks.c --- */
 

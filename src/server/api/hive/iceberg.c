@@ -56,6 +56,19 @@ static status has_file(struct hive_call *self, struct str now, struct str canoni
 
 /* --- a new table or view --- */
 
+/* The client could not choose another folder if it has derived the folder from the table's name, or
+ * if Iceberg's `migrate` makes the table. An import takes the tables as they are. */
+static bool must_have_folder(struct hive_call *self, struct str location,
+                             const struct json *properties)
+{
+    struct str folder = hive__place(self, location);
+
+    return hive__is_import(self) || str_is(json_text(properties, "migrated"), "true") ||
+           (folder.size > 0 &&
+            str_eq_nocase(str_from_pos(folder, (size_t)(str_rfind(folder, '/') + 1)),
+                          self->table.name));
+}
+
 static status describe_new(struct hive_call *self, struct str location,
                            const struct json *properties, struct catalog_request *request)
 {
@@ -71,6 +84,11 @@ static status describe_new(struct hive_call *self, struct str location,
         buf_str(&body, STR(",\"properties\":"));
         json_write(&body, properties);
     }
+    if (must_have_folder(self, location, properties))
+        buf_str(&body, STR(",\"x-shares-folder\":true"));
+    if (hive__is_import(self))
+        buf_printf(&body, ",\"x-imported\":true,\"overwrite\":%s",
+                   hive__setting(self, HIVE_OVERWRITE).size > 0 ? "true" : "false");
     buf_byte(&body, '}');
     return hive__parse(self, &body, &request->body);
 }
@@ -113,7 +131,7 @@ status hive__create_iceberg(struct hive_call *self, struct hive_value table)
     if (is_repeated)
         return OK;
     self->hive.kind = CATALOG_HIVE_CREATION;
-    request.hive = &self->hive;
+    request.hive = hive__is_import(self) ? NULL : &self->hive; /* An import is a registration. */
     /* I3: the caller must be free to put a table where the file is. */
     TRY(describe_new(self, file, NULL, &request));
     TRY(hive__try(self, &request));
@@ -122,6 +140,8 @@ status hive__create_iceberg(struct hive_call *self, struct hive_value table)
     TRY(describe_new(self, location, json_get(self->hive.metadata, "properties"), &request));
     if (!catalog_is_within(&self->context, file, location) || !names_only_own_files(self, location))
         request.hive = NULL;
+    if (request.hive != NULL)
+        TRY(hive__check_location(self, table, location));
     return hive__submit(self, &request);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * locks.c - the methods for locks. A lock has no catalog, and so lies in the call's own warehouse.
+ * locks.c - the methods for locks. A lock names no catalog, and lies in the first warehouse.
  */
 #include "state/catalog/hive/locks.h"
 
@@ -15,16 +15,21 @@ struct locking {
                      struct catalog_lock *lock);
 };
 
-static status check_lock(struct access_context *access, const struct catalog_warehouse *warehouse,
+static status check_lock(struct hive_call *self, struct access_context *access,
                          const struct catalog_lock *lock)
 {
+    const struct catalog_hive_table table = {.database = lock->database, .name = lock->table};
+    const struct catalog_warehouse *warehouse = NULL;
+
+    if (!access->is_enforced)
+        return OK;
+    TRY(hive__member_of_table(self, &access->catalog, table, &warehouse));
+    if (warehouse == NULL)
+        TRY(hive__member_of_database(self, &access->catalog, lock->database, &warehouse));
     const struct access_object root = access_warehouse_of(warehouse);
     const struct catalog_ident ident = {&lock->database, 1, lock->table};
     static const enum access_kind kinds[] = {ACCESS_TABLE, ACCESS_VIEW, ACCESS_NAMESPACE};
     struct access_object object = root;
-
-    if (!access->is_enforced)
-        return OK;
     for (size_t i = 0; i < COUNTOF(kinds); i++) {
         TRY(access_find(access, &root, kinds[i], &ident, &object));
         if (object.exists)
@@ -46,7 +51,7 @@ static status authorize(struct command *command, struct access_context *access)
 
     if (locking->change != catalog_lock_ask)
         TRY(catalog_lock_get(&access->catalog, warehouse->id, locking->lock.id, &locking->lock));
-    return check_lock(access, warehouse, &locking->lock);
+    return check_lock(locking->self, access, &locking->lock);
 }
 
 static status apply(struct command *command, struct command_context *context)
@@ -171,14 +176,15 @@ status hive__show_locks(struct hive_call *self)
     TRY(hive__name(self, STR(""), hive__text(self, 'd'), hive__text(self, 't')));
     TRY(checking_begin(&self->call.api->checking, self->call.exchange, self->snapshot,
                        RULE_HIVE_LOCK_LIST, self->diag, &self->access));
-    TRY(catalog_lock_list(&self->context, self->warehouse.id, self->call.exchange->caller->now_ms,
+    TRY(catalog_lock_list(&self->context, self->members->id, self->call.exchange->caller->now_ms,
                           &all));
     struct hive_items list = hive_list_begin(&self->out, self->result, HIVE_STRUCT);
     for (size_t i = 0; i < BUF_COUNT(all, struct catalog_lock); i++) {
         const struct catalog_lock *lock = &BUF_ITEMS(all, struct catalog_lock)[i];
         if ((wanted->database.size > 0 && !str_eq(wanted->database, lock->database)) ||
             (wanted->name.size > 0 && !str_eq(wanted->name, lock->table)) ||
-            !is_ok(check_lock(&self->access, &self->warehouse, lock)))
+            (hive__text(self, 'v').size > 0 && !str_eq(hive__text(self, 'v'), lock->partition)) ||
+            !is_ok(check_lock(self, &self->access, lock)))
             continue;
         put_lock(&self->out, lock);
         list.count++;

@@ -22,52 +22,84 @@ static status repeat_names(struct hive_call *self)
     return OK;
 }
 
-static status get_setting(struct hive_call *self)
+static status say_version(struct hive_call *self)
 {
-    struct str name = hive__text(self, 'n'), value = hive__text(self, 'f');
+    hive_put_text(&self->out, self->result, STR("4.0")); /* of the protocol */
+    return OK;
+}
 
-    if (str_is(name, "metastore.warehouse.dir") || str_is(name, "hive.metastore.warehouse.dir")) {
-        TRY(hive__name(self, STR(""), STR(""), STR("")));
-        struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_LIST);
-        TRY(hive__check(self, &request));
-        TRY(hive__spell(self, self->warehouse.location, &value));
-    } else if (str_is(name, "metastore.thrift.port") && self->call.api->hive.options.port != 0) {
-        value = arena_printf(self->arena, "%u", self->call.api->hive.options.port);
+static status say_alive(struct hive_call *self)
+{
+    hive_put_number(&self->out, HIVE_I32, self->result, 2);
+    return OK;
+}
+
+/* Hive would make a managed table without ACID an external one. tarn keeps a table as it comes. */
+static status repeat_table(struct hive_call *self)
+{
+    struct hive_value given = hive_field(self->fields, 1, HIVE_STRUCT);
+
+    hive_put_value(&self->out, self->result, given.type != HIVE_ABSENT ? given : self->fields);
+    return OK;
+}
+
+/* After this exception, Hive's client lists the partitions and evaluates the expression itself. */
+static status leave_to_client(struct hive_call *self)
+{
+    return THROW(self, 'U',
+                 "Invalid method name: '%s'. tarn cannot evaluate Hive's serialized expressions: "
+                 "use get_partitions_by_filter",
+                 self->method->name);
+}
+
+/* unkept.def explains `shape`. Returns what follows the value's letters. */
+static const char *write_empty(struct buf *out, int id, const char *shape)
+{
+    switch (*shape++) {
+    case 'l': (void)hive_list_begin(out, id, HIVE_STRUCT); break;
+    case 'n': (void)hive_list_begin(out, id, HIVE_TEXT); break;
+    case 'm': (void)hive_map_begin(out, id); break;
+    case 't': hive_put_text(out, id, STR("")); break;
+    case '0': hive_put_number(out, HIVE_I64, id, 0); break;
+    case 'f':
+    case 'y': hive_put_number(out, HIVE_BOOL, id, shape[-1] == 'y'); break;
+    case '{':
+        hive_put_head(out, HIVE_STRUCT, id);
+        for (int inner = 1; *shape != '}'; inner++)
+            shape = write_empty(out, inner, shape);
+        hive_put_end(out);
+        return shape + 1;
+    default: break;
     }
-    hive_put_text(&self->out, self->result, value.data == NULL ? STR("") : value);
+    return shape;
+}
+
+static status answer_none(struct hive_call *self)
+{
+    (void)write_empty(&self->out, 0, self->method->lacking);
     return OK;
 }
 
-/* Engines send column statistics with each insert, and fail if these are refused. */
-static status say_yes(struct hive_call *self)
+static status find_none(struct hive_call *self)
 {
-    hive_put_number(&self->out, HIVE_BOOL, self->result, 1);
-    return OK;
+    return FAIL(self->diag, NOT_FOUND, "It does not exist: tarn has no %s", self->method->lacking);
 }
 
-static status list_no_names(struct hive_call *self)
+static status refuse(struct hive_call *self)
 {
-    (void)hive_list_begin(&self->out, self->result, HIVE_TEXT);
-    return OK;
+    return FAIL(self->diag, INVALID, "%s is not supported: tarn has no %s", self->method->name,
+                self->method->lacking);
 }
 
-static status list_no_structs(struct hive_call *self)
-{
-    (void)hive_list_begin(&self->out, self->result, HIVE_STRUCT);
-    return OK;
-}
-
-static status map_nothing(struct hive_call *self)
-{
-    (void)hive_map_begin(&self->out, self->result);
-    return OK;
-}
-
-static status find_no_function(struct hive_call *self)
-{
-    return FAIL(self->diag, NOT_FOUND, "Function %.*s does not exist",
-                STR_ARG(str_cut(hive__text(self, 'n'), 200)));
-}
+static const struct hive_method unkept[] = {
+#define NONE(name, shape) {#name, answer_none, "", "", HIVE_QUICK, shape},
+#define MISSING(name, throws, what) {#name, find_none, "", throws, HIVE_QUICK, what},
+#define REFUSED(name, throws, what) {#name, refuse, "", throws, HIVE_QUICK, what},
+#include "server/api/hive/unkept.def"
+#undef REFUSED
+#undef MISSING
+#undef NONE
+};
 
 static const struct hive_method methods[] = {
 #define METHOD(name, run, arguments, throws, flags) {#name, run, arguments, throws, flags},
@@ -82,5 +114,10 @@ static int by_name(const void *name, const void *method)
 
 const struct hive_method *hive__method(struct str name)
 {
-    return bsearch(&name, methods, COUNTOF(methods), sizeof(methods[0]), by_name);
+    const struct hive_method *found =
+        bsearch(&name, methods, COUNTOF(methods), sizeof(methods[0]), by_name);
+
+    for (size_t i = 0; found == NULL && i < COUNTOF(unkept); i++)
+        found = str_is(name, unkept[i].name) ? &unkept[i] : NULL;
+    return found;
 }

@@ -11,7 +11,7 @@ enum { NAMES_IN_EVENT = 100 };
 struct changes {
     struct buf all;    /* of struct catalog_hive_change */
     struct buf places; /* updates */
-    bool adds, removes;
+    bool adds, removes, redefines;
 };
 
 static struct catalog_hive_change *items_of(const struct changes *changes)
@@ -93,12 +93,23 @@ static status put(struct hive_call *self, struct changes *changes,
     bool is_view = hive_is_view(self->table.table);
     struct buf row = hive__buf(self);
 
+    if (hive_count(hive__argument(self, 's')) > 0 && storage.type != HIVE_ABSENT) {
+        struct buf whole = hive__buf(self); /* The client has sent the columns once for all. */
+        hive_put_value(&whole, STORAGE_COLUMNS, hive__argument(self, 's'));
+        hive_put_fields(&whole, storage, HIVE_BIT(STORAGE_COLUMNS));
+        TRY(buf_finish(&whole, "a partition", self->diag));
+        storage.bytes = buf_view(&whole);
+    }
     const char *defect =
         is_view && storage.type == HIVE_ABSENT ? NULL : hive_storage_defect(storage);
     if (defect != NULL)
         return FAIL(self->diag, INVALID, "The partition cannot be stored: %s", defect);
     if (change.location.size == 0)
         TRY(hive__spell(self, hive_text(storage, STORAGE_LOCATION), &change.location));
+    if (change.location.size > 0 && change.location.data[0] != '/' &&
+        str_find(change.location, ':') < 0 && !str_eq(change.location, change.before))
+        return FAIL(self->diag, INVALID, "The location of a partition must be absolute: %.*s",
+                    STR_ARG(str_cut(change.location, 200)));
     if (is_view && change.location.size > 0)
         return FAIL(self->diag, INVALID, "Cannot specify location for a view partition");
     if (change.location.size == 0 && change.before.data != NULL)
@@ -137,9 +148,10 @@ static status describe(struct hive_call *self, const struct changes *changes,
     TRY(buf_finish(&changes->all, "the partitions", self->diag));
     TRY(buf_finish(&changes->places, "the partitions", self->diag));
     buf_printf(&body, "{\"updates\":[{\"action\":\"%s\",\"count\":%zu,\"names\":[",
-               changes->removes ? CATALOG_HIVE_REMOVE
-               : changes->adds  ? CATALOG_HIVE_ADD
-                                : CATALOG_HIVE_STATISTICS,
+               changes->removes     ? CATALOG_HIVE_REMOVE
+               : changes->redefines ? CATALOG_HIVE_REDEFINE
+               : changes->adds      ? CATALOG_HIVE_ADD
+                                    : CATALOG_HIVE_STATISTICS,
                count_of(changes));
     for (size_t i = 0; i < count_of(changes); i++) {
         const struct catalog_hive_name name = {items_of(changes)[i].name};
@@ -238,8 +250,10 @@ static status finish_adding(struct hive_call *self, const struct changes *change
                                                                       buf_view(&fields), storage,
                                                                       .path = change->location});
     }
-    if (has_list)
+    if (has_list) {
         hive_items_end(&self->out, list);
+        hive_put_value(&self->out, 3, hive__argument(self, 's'));
+    }
     return OK;
 }
 
@@ -267,6 +281,55 @@ status hive__add_partitions(struct hive_call *self)
         TRY(add_one(self, &changes, given));
     }
     return finish_adding(self, &changes);
+}
+
+/* Writes a whole partition for one that shares its storage with others. */
+static status write_unshared(struct hive_call *self, struct hive_value spec, struct hive_value part,
+                             struct hive_value storage, struct buf *out)
+{
+    enum { VALUES = 1, PATH = 4, PARAMETERS };
+    struct str location = {NULL, 0}, base = hive_text(storage, STORAGE_LOCATION);
+
+    if (hive_storage_defect(storage) != NULL)
+        return FAIL(self->diag, INVALID, "The partition cannot be stored: %s",
+                    hive_storage_defect(storage));
+    if (base.size > 0 && hive_text(part, PATH).data != NULL)
+        TRY(TEXT_PRINTF(self->arena, location, self->diag, "%.*s%.*s", STR_ARG(base),
+                        STR_ARG(hive_text(part, PATH))));
+    hive_put_value(out, PARTITION_VALUES, hive_field(part, VALUES, HIVE_LIST));
+    hive_put_number(out, HIVE_I32, PARTITION_ACCESSED, hive_number(part, 3, 0));
+    hive_put_text(out, PARTITION_DATABASE, hive_text(spec, SPEC_DATABASE));
+    hive_put_text(out, PARTITION_TABLE, hive_text(spec, SPEC_TABLE));
+    hive_put_text(out, PARTITION_CATALOG, hive_text(spec, SPEC_CATALOG));
+    hive_put_storage(out, PARTITION_STORAGE, storage, location);
+    hive_put_value(out, PARTITION_PARAMETERS, hive_field(part, PARAMETERS, HIVE_MAP));
+    hive_put_end(out);
+    return OK;
+}
+
+status hive__add_partition_specs(struct hive_call *self)
+{
+    struct buf all = hive__buf(self);
+    struct hive_items list = hive_list_begin(&all, 1, HIVE_STRUCT);
+    struct hive_value spec, part;
+
+    for (struct hive_iter specs = hive_iter(hive__argument(self, 'n')); hive_next(&specs, &spec);) {
+        struct hive_value shared = hive_field(spec, SPEC_SHARED, HIVE_STRUCT);
+        struct hive_iter iter =
+            hive_iter(hive_field(hive_field(spec, SPEC_LIST, HIVE_STRUCT), 1, HIVE_LIST));
+        for (; iter.item_type == HIVE_STRUCT && hive_next(&iter, &part); list.count++) {
+            hive_put_text(&all, PARTITION_CATALOG, hive_text(spec, SPEC_CATALOG));
+            buf_str(&all, part.bytes);
+        }
+        struct hive_value storage = hive_field(shared, 2, HIVE_STRUCT);
+        for (iter = hive_iter(hive_field(shared, 1, HIVE_LIST)); hive_next(&iter, &part);
+             list.count++)
+            TRY(write_unshared(self, spec, part, storage, &all));
+    }
+    hive_items_end(&all, list);
+    TRY(buf_finish(&all, "the partitions", self->diag));
+    self->arguments['o' - 'a'] = hive_field(hive_struct_of(buf_view(&all)), 1, HIVE_LIST);
+    return hive__add_partitions(self);
 }
 
 status hive__append_partition(struct hive_call *self)
@@ -309,6 +372,28 @@ static int64_t creation_of(const struct catalog_hive_partition *old, struct hive
     return said != 0 ? said : hive_number(hive_struct_of(old->fields), PARTITION_CREATED, 0);
 }
 
+/* New statistics need only `append`. Any other change may give readers other rows. */
+static status judge_last(struct hive_call *self, struct changes *changes,
+                         const struct catalog_hive_partition *old)
+{
+    struct buf seen = hive__buf(self);
+
+    TRY(buf_finish(&changes->all, "the partitions", self->diag));
+    struct catalog_hive_change *change = &items_of(changes)[count_of(changes) - 1];
+    changes->redefines |=
+        !hive_is_same_storage(hive_struct_of(old->storage),
+                              hive_field(change->partition, PARTITION_STORAGE, HIVE_STRUCT)) ||
+        !hive_is_same_parameters(
+            hive_field(hive_struct_of(old->fields), PARTITION_PARAMETERS, HIVE_MAP),
+            hive_field(change->partition, PARTITION_PARAMETERS, HIVE_MAP), hive_is_statistic);
+    if (changes->redefines || !self->access.is_enforced)
+        return OK;
+    buf_str(&seen, old->fields);
+    buf_str(&seen, old->storage);
+    change->seen = buf_view(&seen);
+    return buf_finish(&seen, "a partition", self->diag);
+}
+
 status hive__alter_partitions(struct hive_call *self)
 {
     struct changes changes;
@@ -324,6 +409,7 @@ status hive__alter_partitions(struct hive_call *self)
         TRY(look_up(self, hive_field(given, PARTITION_VALUES, HIVE_LIST), &change, &old));
         TRY(must_exist(self, &change));
         TRY(put(self, &changes, change, given, creation_of(&old, given)));
+        TRY(judge_last(self, &changes, &old));
     }
     return submit(self, &changes);
 }
@@ -349,6 +435,7 @@ status hive__rename_partition(struct hive_call *self)
     /* Else the next rows with the old values would go into the same folder. */
     from.loses_files = str_is(hive_text(self->table.table, TABLE_TYPE), "MANAGED_TABLE") &&
                        has_own_files(self, &from);
+    from.heir = to.name;
     to.location = from.before;
     if (from.loses_files)
         TRY(usual_location(self, to.name, &to.location));

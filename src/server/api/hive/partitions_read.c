@@ -61,28 +61,6 @@ status hive__get_partition(struct hive_call *self)
     return OK;
 }
 
-status hive__get_partitions_by_names(struct hive_call *self)
-{
-    struct hive_value name;
-
-    if (hive__argument(self, 'n').type != HIVE_LIST)
-        return FAIL(self->diag, INVALID, "The names of the partitions cannot be null.");
-    TRY(open_table(self));
-    struct hive_items list = hive_list_begin(&self->out, self->result, HIVE_STRUCT);
-    for (struct hive_iter iter = hive_iter(hive__argument(self, 'n')); hive_next(&iter, &name);) {
-        struct catalog_hive_partition partition;
-        struct str text = hive_as_text(name);
-        bool found = false;
-        if (text.size > 0)
-            TRY(catalog_hive_partition(&self->context, &self->table, text, &partition, &found));
-        if (found)
-            catalog_hive_write_partition(&self->out, &self->table, &partition);
-        list.count += found;
-    }
-    hive_items_end(&self->out, list);
-    return OK;
-}
-
 /* --- by a filter --- */
 
 struct finder {
@@ -102,6 +80,23 @@ static status take(void *user, const struct catalog_hive_partition *partition)
     return finder->write == NULL ? OK : finder->write(finder->self, partition);
 }
 
+static status take_named(struct finder *finder)
+{
+    struct hive_call *self = finder->self;
+    struct hive_iter iter = hive_iter(hive__argument(self, 'n'));
+    status result = OK;
+
+    for (struct hive_value name; is_ok(result) && hive_next(&iter, &name);) {
+        struct catalog_hive_partition partition;
+        bool found = false;
+        if (hive_as_text(name).size > 0)
+            TRY(catalog_hive_partition(&self->context, &self->table, hive_as_text(name), &partition,
+                                       &found));
+        result = found ? take(finder, &partition) : OK;
+    }
+    return result.code == STATUS_CANCELLED ? OK : result;
+}
+
 static status scan(struct finder *finder)
 {
     struct hive_call *self = finder->self;
@@ -109,8 +104,11 @@ static status scan(struct finder *finder)
 
     hive_filter_init(&filter, hive__keys(self));
     finder->max = hive_as_number(hive__argument(self, 'm'), -1);
-    if (str_find(str_from(self->method->arguments), 'v') >= 0 &&
-        (hive__argument(self, 'v').type != HIVE_ABSENT ||
+    if (hive__argument(self, 'n').type != HIVE_ABSENT &&
+        hive__argument(self, 'v').type == HIVE_ABSENT)
+        return take_named(finder);
+    if (hive__argument(self, 'v').type != HIVE_ABSENT ||
+        (str_find(str_from(self->method->arguments), 'v') >= 0 &&
          (self->method->flags & HIVE_REQUEST) == 0))
         TRY(hive_filter_of_values(&filter, hive__argument(self, 'v'), self->arena, self->diag));
     if (hive__text(self, 'f').data != NULL)
@@ -126,13 +124,29 @@ static status write_name(struct hive_call *self, const struct catalog_hive_parti
 
 static status write_whole(struct hive_call *self, const struct catalog_hive_partition *partition)
 {
-    catalog_hive_write_partition(&self->out, &self->table, partition);
-    return OK;
+    struct str wanted = hive__text(self, 'p'), unwanted = hive__text(self, 'q');
+    struct hive_value fields = hive_struct_of(partition->fields), value;
+    struct catalog_hive_partition rest = *partition;
+
+    if (wanted.size + unwanted.size > 0) {
+        hive_put_fields(&self->out, fields, HIVE_BIT(PARTITION_PARAMETERS));
+        struct hive_items map = hive_map_begin(&self->out, PARTITION_PARAMETERS);
+        for (struct hive_iter iter = hive_iter(hive_field(fields, PARTITION_PARAMETERS, HIVE_MAP));
+             hive_next(&iter, &value);) {
+            struct str name = hive_as_text(iter.key);
+            if ((wanted.size == 0 || hive_like(wanted, name)) &&
+                (unwanted.size == 0 || !hive_like(unwanted, name)))
+                hive_map_put(&self->out, &map, name, hive_as_text(value));
+        }
+        hive_items_end(&self->out, map);
+        rest.fields.size = 0;
+    }
+    catalog_hive_write_partition(&self->out, &self->table, &rest);
+    return hive__attach_statistics(self, PARTITION_STATISTICS, partition->name);
 }
 
 status hive__get_partitions(struct hive_call *self)
 {
-    enum { SPEC_DATABASE = 1, SPEC_TABLE, SPEC_ROOT, SPEC_LIST = 5, SPEC_CATALOG };
     bool has_names = (self->method->flags & HIVE_NAMES) != 0;
     bool has_specs = (self->method->flags & HIVE_SPECS) != 0;
     struct buf *out = &self->out;
@@ -156,6 +170,36 @@ status hive__get_partitions(struct hive_call *self)
     for (int i = 0; has_specs && i < 2; i++)
         hive_put_end(out);
     return OK;
+}
+
+status hive__get_partitions_by_names(struct hive_call *self)
+{
+    if (hive__argument(self, 'n').type != HIVE_LIST)
+        return FAIL(self->diag, INVALID, "The names of the partitions cannot be null.");
+    return hive__get_partitions(self);
+}
+
+/* The answer has all fields, also those that the projection leaves out. */
+status hive__get_partitions_by_spec(struct hive_call *self)
+{
+    enum { MODE = 7, FILTERS, BY_NAMES = 0, BY_VALUES, BY_FILTERS };
+    struct hive_value filters = hive_field(hive__argument(self, 's'), FILTERS, HIVE_LIST), one;
+    int64_t mode = hive_number(hive__argument(self, 's'), MODE, BY_FILTERS);
+    struct buf text = hive__buf(self), field = hive__buf(self);
+
+    self->arguments['p' - 'a'] = hive_field(hive__argument(self, 'o'), 2, HIVE_TEXT);
+    self->arguments['q' - 'a'] = hive_field(hive__argument(self, 'o'), 3, HIVE_TEXT);
+    if (mode == BY_NAMES || mode == BY_VALUES) {
+        self->arguments[(mode == BY_NAMES ? 'n' : 'v') - 'a'] = filters;
+        return hive__get_partitions(self);
+    }
+    for (struct hive_iter iter = hive_iter(filters); hive_next(&iter, &one);)
+        buf_printf(&text, "%s(%.*s)", text.size > 0 ? " and " : "", STR_ARG(hive_as_text(one)));
+    TRY(buf_finish(&text, "a filter", self->diag));
+    hive_put_item(&field, buf_view(&text));
+    TRY(buf_finish(&field, "a filter", self->diag));
+    self->arguments['f' - 'a'] = (struct hive_value){HIVE_TEXT, buf_view(&field)};
+    return hive__get_partitions(self);
 }
 
 status hive__count_partitions(struct hive_call *self)

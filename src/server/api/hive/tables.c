@@ -61,15 +61,12 @@ static status write_row(struct hive_call *self, struct hive_value table, struct 
 {
     const uint64_t kept =
         HIVE_BIT(TABLE_OWNER) | HIVE_BIT(TABLE_VIEW_TEXT) | HIVE_BIT(TABLE_VIEW_EXPANDED);
-    struct hive_value parameters = hive_field(table, TABLE_PARAMETERS, HIVE_MAP);
-    struct buf row = hive__buf(self), changed = hive__buf(self);
+    struct buf row = hive__buf(self);
 
-    if (keeps_files) {
-        hive_put_map_with(&changed, TABLE_PARAMETERS, parameters, HIVE_GC_ENABLED, STR("false"));
-        hive_put_end(&changed);
-        TRY(buf_finish(&changed, "a table", self->diag));
-        parameters = hive_field(hive_struct_of(buf_view(&changed)), TABLE_PARAMETERS, HIVE_MAP);
-    }
+    if (keeps_files)
+        TRY(hive_set_parameter(&table, TABLE_PARAMETERS, HIVE_GC_ENABLED, STR("false"), self->arena,
+                               self->diag));
+    struct hive_value parameters = hive_field(table, TABLE_PARAMETERS, HIVE_MAP);
     hive_put_fields(&row, table, (HIVE_BIT(29) - 1) & ~kept);
     hive_put_number(&row, HIVE_I32, TABLE_CREATED, created_s);
     hive_put_number(&row, HIVE_I32, TABLE_ACCESSED, hive_number(table, TABLE_ACCESSED, 0));
@@ -169,9 +166,27 @@ static status place_new(struct hive_call *self, struct hive_value table, struct 
     return is_allowed ? hive__check_location(self, table, *out) : OK;
 }
 
-static struct str setting(const struct hive_call *self, const char *name)
+/* Finds the database, and goes on in the warehouse that is to have the table. */
+static status enter_database(struct hive_call *self, struct hive_value table, struct str *out_usual)
 {
-    return hive_lookup(hive_field(hive__argument(self, 'e'), 1, HIVE_MAP), name);
+    struct str location = hive_format_of(table) == HIVE_OWN_FORMAT
+                              ? hive_location(table)
+                              : hive_parameter(table, HIVE_METADATA_LOCATION);
+    const struct catalog_warehouse *taken = NULL;
+
+    *out_usual = location;
+    TRY(hive__name(self, hive_text(table, TABLE_CATALOG), hive_text(table, TABLE_DATABASE),
+                   hive_text(table, TABLE_NAME)));
+    TRY(hive__make_namespace(self));
+    if (!hive__is_rehearsal(self))
+        TRY(usual_folder(self, out_usual));
+    hive__use_member_at(self, location.size > 0 ? location : *out_usual);
+    TRY(hive__member_of_table(self, &self->context, self->table, &taken));
+    if (taken != NULL && taken->id != self->warehouse.id)
+        return FAIL(self->diag, ALREADY_EXISTS,
+                    "Table %.*s already exists in another warehouse of this Metastore",
+                    STR_ARG(self->table.name));
+    return hive__make_namespace(self);
 }
 
 status hive__create_table(struct hive_call *self)
@@ -184,12 +199,7 @@ status hive__create_table(struct hive_call *self)
     TRY(check_name(self, table));
     if (has_constraints(self))
         return FAIL(self->diag, INVALID, "tarn keeps no constraints of Hive tables");
-    status placed = hive__name(self, hive_text(table, TABLE_CATALOG),
-                               hive_text(table, TABLE_DATABASE), hive_text(table, TABLE_NAME));
-    if (is_ok(placed))
-        placed = hive__make_default(self);
-    if (is_ok(placed))
-        placed = usual_folder(self, &usual);
+    status placed = enter_database(self, table, &usual);
     self->thrown = status_class_of(placed.code) == CLASS_NOT_FOUND ? 'I' : 0;
     TRY(placed);
     if (hive_format_of(table) != HIVE_OWN_FORMAT)
@@ -197,9 +207,14 @@ status hive__create_table(struct hive_call *self)
     TRY(check_table(self, table));
     if (!hive_is_view(table))
         TRY(place_new(self, table, usual, &location, &keeps_files));
+    TRY(describe_new(self, location, &request));
+    self->hive.is_imported = hive__is_import(self);
+    /* A refusal comes with the request itself, and no file is looked at for it. */
+    if (is_ok(hive__check(self, &request)))
+        TRY(hive__count_files(self, location, true, &table));
+    diag_reset(self->diag);
     TRY(write_row(self, table, location, hive__now_s(self), keeps_files));
     TRY(describe_new(self, location, &request));
-    self->hive.is_imported = !hive_is_view(table) && str_is(setting(self, HIVE_IMPORTED), "true");
     TRY(hive__submit(self, &request));
     hive__make_folder(self, location);
     return OK;
@@ -432,44 +447,71 @@ static status record_move(struct hive_call *self, const struct catalog_request *
     return catalog_hive_scan(&self->context, &self->table, &all, make_partition_folder, self);
 }
 
+/* Hive 4 has fields for what earlier clients put into the environment. */
+static struct str expected_key(const struct hive_call *self)
+{
+    return hive__text(self, 'a').data != NULL ? hive__text(self, 'a')
+                                              : hive__setting(self, "expected_parameter_key");
+}
+
+static struct str expected_value(const struct hive_call *self)
+{
+    return hive__text(self, 'b').data != NULL ? hive__text(self, 'b')
+                                              : hive__setting(self, "expected_parameter_value");
+}
+
+static status check_expectation(struct hive_call *self)
+{
+    struct str key = expected_key(self), expected = expected_value(self);
+    struct buf served = hive__buf(self);
+
+    /* iceberg.c compares that location, since it also recognizes a repeated commit. */
+    if (key.size == 0 || expected.data == NULL ||
+        (self->table.object != CATALOG_HIVE_OWN && str_is(key, HIVE_METADATA_LOCATION)))
+        return OK;
+    TRY(TEXT_COPY(self->arena, key, key, self->diag));
+    TRY(hive__write_table(self, false, &served));
+    struct str value = hive_parameter(hive_struct_of(buf_view(&served)), key.data);
+    return str_eq(value, expected) ? OK : hive__modified(self, key, value, expected);
+}
+
 static status alter_own(struct hive_call *self, struct hive_value table,
                         const struct catalog_hive_table *to)
 {
     const struct hive_value old = self->table.table;
-    struct str key = arena_copy(self->arena, setting(self, "expected_parameter_key")), location;
-    struct str expected = setting(self, "expected_parameter_value");
+    struct str location;
     struct catalog_request request;
     bool keeps_files = false;
 
     if (hive_format_of(table) != HIVE_OWN_FORMAT)
         return THROW(self, 'O', "To make a Hive table an Iceberg table, run: tarn table adopt");
-    if (key.size > 0 && expected.data != NULL && !str_eq(hive_parameter(old, key.data), expected))
-        return hive__modified(self, key, hive_parameter(old, key.data), expected);
     TRY(check_table(self, table));
     TRY(check_keys(self, table));
     self->hive.id = self->table.id;
     self->hive.seen = old.bytes;
-    self->hive.cascades = hive__flag(self, 'k') || property_is_true(setting(self, "CASCADE"));
+    self->hive.is_imported = hive__is_import(self);
+    self->hive.cascades = hive__flag(self, 'k') || property_is_true(hive__setting(self, "CASCADE"));
     TRY(choose_location(self, table, to, &location));
     TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0), false));
     TRY(describe_change(self, &request));
     bool is_placed = !str_eq(location, hive_location(old));
-    if (to != NULL || is_placed)
-        TRY(hive__try(self, &request));
+    TRY(hive__try(self, &request));
     if (is_placed || !str_eq(hive_spark_path(table), hive_spark_path(old)))
         TRY(hive__check_location(self, table, location));
     if (is_placed && !self->hive.moves && hive_deletes_files(table))
         TRY(hive__has_foreign_files(self, location, false, &keeps_files));
-    if (keeps_files)
-        TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0), true));
+    if (to == NULL)
+        TRY(hive__count_files(self, location, false, &table));
+    TRY(write_row(self, table, location, hive_number(old, TABLE_CREATED, 0), keeps_files));
     if (to != NULL) {
         TRY(rename_found(self, to, self->hive.moves ? &request : NULL));
         request.ident.name = to->name;
     }
     if (self->hive.moves)
         return record_move(self, &request);
-    return hive_equal(old, self->hive.table) && !self->hive.cascades ? OK
-                                                                     : hive__submit(self, &request);
+    return hive_equal(old, self->hive.table) && !self->hive.cascades && !self->hive.is_imported
+               ? OK
+               : hive__submit(self, &request);
 }
 
 status hive__alter_table(struct hive_call *self)
@@ -488,16 +530,22 @@ status hive__alter_table(struct hive_call *self)
     if (catalog.size > 0 && !str_eq_nocase(catalog, to.catalog))
         return THROW(self, 'O', "Tables cannot be moved between catalogs");
     bool renames = !str_eq(to.database, self->table.database) || !str_eq(to.name, self->table.name);
+    if (renames && hive__is_rehearsal(self))
+        return THROW(self, 'O', "A rename has no dry run");
+    TRY(check_expectation(self));
     if (renames) {
+        const struct catalog_warehouse *taken = NULL;
+        TRY(hive__member_of_table(self, &self->context, to, &taken));
+        if (taken != NULL)
+            return name_is_taken(self, &to);
         const struct catalog_hive_table from = self->table;
         self->table = to;
-        TRY(hive__make_default(self));
+        TRY(hive__make_namespace(self));
         self->table = from;
     }
     if (self->table.object == CATALOG_HIVE_OWN)
         return alter_own(self, table, renames ? &to : NULL);
-    bool expects = str_is(setting(self, "expected_parameter_key"), HIVE_METADATA_LOCATION);
-    TRY(hive__alter_iceberg(
-        self, table, expects ? setting(self, "expected_parameter_value") : STR(""), renames));
+    bool expects = str_is(expected_key(self), HIVE_METADATA_LOCATION);
+    TRY(hive__alter_iceberg(self, table, expects ? expected_value(self) : STR(""), renames));
     return renames ? rename_found(self, &to, NULL) : OK;
 }

@@ -5,10 +5,12 @@
 #include "server/api/hive/hive_call.h"
 #include "server/api/published.h"
 #include "server/background/meter/loads.h"
+#include "table/hive/avro_columns.h"
 #include "table/hive/types.h"
 
 enum { SCRATCH_BYTES = 1 << 30, KEPT_BYTES = 256 << 10 };
 
+#define AVRO_SCHEMA "avro.schema.literal"
 #define PROVIDER "spark.sql.sources.provider"
 
 /* --- one table --- */
@@ -140,7 +142,47 @@ status hive__get_table(struct hive_call *self)
                    (struct usage_resource){self->table.warehouse, self->table.id},
                    (struct load_counts){.loads = 1});
     hive_put_head(&self->out, HIVE_STRUCT, self->result);
-    return hive__write_table(self, true, &self->out);
+    TRY(hive__write_table(self, true, &self->out));
+    return hive__attach_statistics(self, TABLE_STATISTICS, STR(""));
+}
+
+status hive__has_own_changes(struct hive_call *self)
+{
+    bool has_some = false;
+
+    TRY(hive__take_names(self));
+    TRY(hive__find(self, CATALOG_TABLE_LOAD));
+    TRY(catalog_hive_has_own_changes(&self->context, &self->table, &has_some));
+    hive_put_number(&self->out, HIVE_BOOL, self->result, has_some);
+    return OK;
+}
+
+/* The columns of an Avro table follow from its schema. */
+static status columns_of(struct hive_call *self, struct hive_value table, struct hive_value *out)
+{
+    struct hive_value storage = hive_field(table, TABLE_STORAGE, HIVE_STRUCT);
+    struct hive_value serde = hive_field(storage, STORAGE_SERDE, HIVE_STRUCT);
+    struct str text = hive_parameter(table, AVRO_SCHEMA);
+    struct buf avro = hive__buf(self), lower = hive__buf(self);
+    const struct json *schema;
+
+    *out = hive_field(storage, STORAGE_COLUMNS, HIVE_LIST);
+    if (!str_ends(hive_text(serde, SERDE_LIBRARY), STR("AvroSerDe")))
+        return OK;
+    if (text.size == 0)
+        text = hive_lookup(hive_field(serde, SERDE_PARAMETERS, HIVE_MAP), AVRO_SCHEMA);
+    if (text.size == 0 || str_is(text, "none"))
+        return hive_count(*out) > 0
+                   ? OK
+                   : FAIL(self->diag, INVALID,
+                          "The table has no stored columns, and tarn does not open "
+                          "avro.schema.url. Put the schema into " AVRO_SCHEMA);
+    TRY(json_parse_document(self->arena, text, self->diag, &schema));
+    TRY(hive_put_avro_columns(&avro, 1, schema, self->arena, self->diag));
+    TRY(buf_finish(&avro, "the columns", self->diag));
+    hive_put_columns(&lower, 1, hive_field(hive_struct_of(buf_view(&avro)), 1, HIVE_LIST));
+    *out = hive_field(hive_struct_of(buf_view(&lower)), 1, HIVE_LIST);
+    return buf_finish(&lower, "the columns", self->diag);
 }
 
 static status put_columns(struct hive_call *self, bool with_keys)
@@ -155,9 +197,8 @@ static status put_columns(struct hive_call *self, bool with_keys)
     TRY(hive__write_table(self, false, &bytes));
     TRY(buf_finish(&bytes, "a table", self->diag));
     struct hive_value table = hive_struct_of(buf_view(&bytes));
-    const struct hive_value lists[] = {
-        hive_field(hive_field(table, TABLE_STORAGE, HIVE_STRUCT), STORAGE_COLUMNS, HIVE_LIST),
-        hive_field(table, TABLE_KEYS, HIVE_LIST)};
+    struct hive_value lists[] = {{HIVE_ABSENT}, hive_field(table, TABLE_KEYS, HIVE_LIST)};
+    TRY(columns_of(self, table, &lists[0]));
     struct hive_items list = hive_list_begin(&self->out, self->result, HIVE_STRUCT);
     for (size_t i = 0; i < (with_keys ? 2U : 1U); i++)
         for (struct hive_iter iter = hive_iter(lists[i]); hive_next(&iter, &column); list.count++)
@@ -178,7 +219,7 @@ status hive__get_schema(struct hive_call *self)
 
 /* --- lists --- */
 
-status hive__list_tables(struct hive_call *self, struct buf *out)
+status hive__list_tables_here(struct hive_call *self, struct buf *out)
 {
     struct catalog_request tables = hive__request(self, CATALOG_TABLE_LIST);
     struct catalog_request views = hive__request(self, CATALOG_VIEW_LIST);
@@ -190,9 +231,18 @@ status hive__list_tables(struct hive_call *self, struct buf *out)
     if (is_ok(result))
         result = catalog_hive_list(&self->context, self->warehouse.id, self->table.database,
                                    tables.filter, views.filter, out);
-    if (result.code != STATUS_NO_SUCH_NAMESPACE)
+    if (status_class_of(result.code) != CLASS_NOT_FOUND)
         return result;
     diag_reset(self->diag); /* a missing database lists as empty */
+    return OK;
+}
+
+status hive__list_tables(struct hive_call *self, struct buf *out)
+{
+    for (size_t i = 0; i < self->member_count; i++) {
+        hive__use(self, &self->members[i]);
+        TRY(hive__list_tables_here(self, out));
+    }
     return OK;
 }
 
@@ -228,6 +278,7 @@ static status visit(struct hive_call *self, struct listing *listing, const struc
     struct arena *lasting = self->arena, scratch;
     status result = OK;
 
+    TRY(hive_pattern_check(listing->pattern, false, self->diag));
     arena_init(&scratch, lasting->allocator, SCRATCH_BYTES);
     self->arena = self->context.arena = exchange->arena = &scratch;
     for (size_t i = 0; is_ok(result) && i < BUF_COUNT(*names, struct catalog_hive_name); i++) {
@@ -281,11 +332,36 @@ status hive__get_tables(struct hive_call *self)
     return visit(self, &listing, &names);
 }
 
-static status take_whole(struct hive_call *self, struct listing *listing, struct hive_value table)
+static status take_extended(struct hive_call *self, struct listing *listing,
+                            struct hive_value table)
 {
-    buf_str(&self->out, table.bytes);
+    enum { READ_AND_WRITE = 8 };
+
+    (void)table;
+    hive_put_text(&self->out, 1, self->table.name);
+    hive_put_number(&self->out, HIVE_I32, 2, READ_AND_WRITE);
+    hive_put_end(&self->out);
     listing->items.count++;
     return OK;
+}
+
+status hive__get_tables_ext(struct hive_call *self)
+{
+    int64_t max = hive_as_number(hive__argument(self, 'm'), 0);
+    struct listing listing = {take_extended, hive__text(self, 'f'),
+                              .items = hive_list_begin(&self->out, self->result, HIVE_STRUCT),
+                              .max = max > 0 ? max : -1};
+    struct buf names = hive__buf(self);
+
+    TRY(hive__take_names(self));
+    TRY(hive__list_tables(self, &names));
+    return visit(self, &listing, &names);
+}
+
+static status take_whole(struct hive_call *self, struct listing *listing, struct hive_value table)
+{
+    listing->items.count++;
+    return hive__project(self, hive__argument(self, 'o'), table);
 }
 
 status hive__get_table_objects(struct hive_call *self)
@@ -321,9 +397,9 @@ status hive__get_table_objects(struct hive_call *self)
 
 static status take_meta(struct hive_call *self, struct listing *listing, struct hive_value table)
 {
-    const struct str fields[] = {self->table.database, self->table.name,
+    const struct str fields[] = {self->table.database,         self->table.name,
                                  hive_text(table, TABLE_TYPE), hive_parameter(table, "comment"),
-                                 self->table.catalog};
+                                 self->table.catalog,          hive_text(table, TABLE_OWNER)};
 
     if (!has_wanted_type(self, table))
         return OK;
