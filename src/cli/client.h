@@ -100,3 +100,7 @@ struct name client_levels(const struct json *levels);
 void client_write_name(struct json_writer *w, const struct name *name, const char *name_key);
 /* The name as people type it: levels of a JSON array, and `last` if it is not empty. */
 struct str client_name_text(struct client *client, const struct json *levels, struct str last);
+
+/* With this parameter, the routes for tables also serve Hive tables. Other catalogs ignore it. */
+#define CLIENT_HIVE "x-hive=true"
+#define CLIENT_HIVE_TABLES "tables?" CLIENT_HIVE /* a listing, whose member is "hive-tables" */

@@ -201,6 +201,11 @@ const struct flag *flag_as_shown(const struct cli_command *command, const struct
         {"until", 0, "DATE", "the last day, as 2027-01-31 (default: today, in UTC)"},
         {"warehouse", 0, "NAME",
          "only this warehouse, or that of TABLE (TARN_WAREHOUSE; default: all)"}};
+    static const struct flag of_imports = {
+        "force", 0, "",
+        "with --from-hive and --overwrite: also discard changes that were made in tarn"};
+    if (strcmp(command->verb, "import") == 0 && strcmp(flag->name, of_imports.name) == 0)
+        return &of_imports;
     for (size_t i = 0; i < COUNTOF(of_costs); i++)
         if (strcmp(command->verb, "cost") == 0 && strcmp(flag->name, of_costs[i].name) == 0)
             return &of_costs[i];

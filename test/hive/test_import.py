@@ -5,6 +5,7 @@ import json
 
 import door
 import files
+import minio
 import runner
 from door import t
 from both import ids, rows
@@ -32,13 +33,18 @@ def migrate(port, root):
     old.create_table(door.table("far", location=f"file:{far}", EXTERNAL="TRUE"))
     old.create_table(t.Table("view", "ns", sd=door.storage(), viewOriginalText="SELECT 1",
                              tableType="VIRTUAL_VIEW"))
-    names = ("ice", "parts", "far", "view")
+    old.create_function(door.function("upper"))
+    old.update_partition_column_statistics(door.statistics("parts", 3, 9, "y=999/c=a%2Fb"))
+    names = ("ice", "parts", "far", "view", "upper")
     with door.started(root=root, is_production=files.is_s3(root)) as lake:
         new = door.client(lake.hive_port)
         assert outcomes(lake, port, "--dry-run") == dict.fromkeys(names, "registered")
         assert new.get_all_databases() == ["default"]
         assert outcomes(lake, port) == dict.fromkeys(names, "registered")
         assert outcomes(lake, port) == dict.fromkeys(names, "same")
+        assert new.get_function("ns", "upper").className == "org.example.Upper"
+        assert new.get_partition_column_statistics(
+            "ns", "parts", "y=999/c=a%2Fb", "id").statsObj[0].statsData.longStats.highValue == 9
         database = new.get_database("ns")
         assert (database.description, database.parameters) == ("about", {"team": "shop"})
         assert files.path(database.locationUri) == f"{root}/ns.db"
@@ -59,7 +65,8 @@ def migrate(port, root):
         same = dict.fromkeys(names, "same")
         assert outcomes(lake, port) == same | {"ice": "different", "parts": "different"}
         assert outcomes(lake, port, "--overwrite") == same | {"ice": "replaced",
-                                                              "parts": "replaced"}
+                                                              "parts": "different"}
+        assert outcomes(lake, port, "--overwrite", "--force") == same | {"parts": "replaced"}
         assert outcomes(lake, port) == same and files.exists(file)
         assert ids(lake.as_iceberg("ice")) == [1, 2]
 
@@ -91,3 +98,43 @@ def test_tables_outside_the_warehouse():
             lake.tarn("import", "--from-hive", f"127.0.0.1:{source.world.port}")
         printed = lake.tarn("connect", "hive")
         assert any(f"thrift://127.0.0.1:{port}<" in printed for port in lake.world.hive_ports)
+
+
+def test_a_repeated_import_and_its_dry_run():
+    with door.started() as source, door.started() as lake:
+        port, profile = source.hive_port, []
+        old, catalog = door.client(port), door.catalog(port)
+        if files.is_s3(source.root):
+            profile = ["--storage", files.write(f"{lake.world.folder}/profile.json",
+                                                json.dumps(minio.server().profile()))]
+        lake.admin.tarn("warehouse", "create", "second", files.url(source.root), *profile)
+        lake.admin.tarn("warehouse", "update", "lake", "--hive-includes", "second")
+        new = door.over_http(lake.uri, lake.admin.token)
+
+        def changes(*flags):
+            planned = outcomes(lake.admin, port, "--dry-run", *flags)
+            assert outcomes(lake.admin, port, *flags) == planned
+            return {name: each for name, each in planned.items() if each != "same"}
+        old.create_database(t.Database("ns", "about"))
+        for name in ("unset", "hashed", "owned", "dropped"):
+            old.create_table(door.table(name, header="1"))
+        catalog.create_table("ns.k", rows().schema)
+        catalog.rename_table("ns.k", "ns.k_old")
+        catalog.create_table("ns.k", rows().schema)
+        files.write(catalog.create_table("ns.broken", rows().schema).metadata_location, "{}")
+        assert changes() == {"broken": "failed"} | dict.fromkeys(
+            ("unset", "hashed", "owned", "dropped", "k", "k_old"), "registered")
+        assert door.get(new, "owned").tableType == "MANAGED_TABLE"
+
+        door.alter(old, "unset", lambda entry: entry.parameters.pop("header"))
+        door.alter(old, "hashed", lambda entry: setattr(entry.sd, "numBuckets", 8))
+        door.alter(old, "owned", lambda entry: setattr(entry, "owner", "finance"))
+        old.alter_database("ns", t.Database("ns", "", files.url(f"{source.root}/moved"), {}))
+        for name in ("dropped", "broken"):
+            old.drop_table("ns", name, False)
+        catalog.load_table("ns.k").append(rows(1))
+        lake.admin.changed(warehouse="second").set("k", {"made": "in tarn"})
+        assert changes("--overwrite") == {"dropped": "gone", "k": "different"} | dict.fromkeys(
+            ("unset", "hashed", "owned", "ns"), "replaced")
+        assert "header" not in door.get(new, "unset").parameters
+        assert changes("--overwrite", "--force") == {"dropped": "gone", "k": "replaced"}

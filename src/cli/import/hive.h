@@ -30,7 +30,7 @@ struct hive_question hive_ask_begin(struct hive_link *link, const char *method, 
  * UNAVAILABLE. */
 status hive_ask(struct hive_question *question, struct diag *diag, struct hive_value *out);
 
-/* --- hive_table.c --- */
+/* --- one table or function --- */
 
 struct hive_import {
     struct import_run *run;
@@ -42,7 +42,41 @@ struct hive_import {
     enum catalog_object kind;
     const char *kind_name;
     struct str location, reason;
-    enum import_outcome outcome; /* PENDING: it is Iceberg's, and `location` is its metadata file */
+    enum import_outcome outcome;
 };
-/* `name` is as a plan has it. */
-status hive_import_table(struct hive_import *self, struct str name);
+/* Begin a call about the table: with its names as arguments, or in the method's one struct. */
+struct hive_question hive_ask_about(const struct hive_import *self, struct hive_link *link,
+                                    const char *method, struct arena *arena);
+struct hive_question hive_request_about(const struct hive_import *self, struct hive_link *link,
+                                        const char *method, struct arena *arena);
+/* The one parameter in which a table or partition may differ. */
+static inline bool hive_is_change_time(struct str name)
+{
+    return str_is(name, HIVE_CHANGE_TIME);
+}
+static inline bool hive_is_same_files(struct hive_value a, struct hive_value b)
+{
+    return hive_is_same_storage(a, b) &&
+           import_same_place(hive_text(a, STORAGE_LOCATION), hive_text(b, STORAGE_LOCATION));
+}
+
+/* hive_table.c */
+struct str hive_without_scheme(struct str location);
+status hive_import_table(struct hive_import *self);
+/* hive_partitions.c. Without `writes`, this only counts the differences. */
+status hive_copy_partitions(struct hive_import *self, bool was_there, bool writes,
+                            size_t *out_differences);
+status hive_copy_statistics(struct hive_import *self, struct hive_value table);
+
+/* --- hive_database.c --- */
+
+#define HIVE_FUNCTION_KIND "function"
+status hive_import_function(struct hive_import *self);
+/* Creates or compares the plan's databases. One that differs becomes an item of the plan. */
+status hive_import_databases(struct import_run *run, struct diag *diag);
+
+/* --- import_hive.c --- */
+
+/* After a run: adds what only tarn has to the plan. After a dry run, it also finds the new tables
+ * that would be in each other's way. */
+status hive_import_finish(struct import_run *run, struct diag *diag);

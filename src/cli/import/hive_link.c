@@ -164,3 +164,21 @@ status hive_ask(struct hive_question *question, struct diag *diag, struct hive_v
     return FAIL(diag, INVALID, "%s refuses %.*s: %.*s", who, STR_ARG(method),
                 STR_ARG(str_cut(why.size > 0 ? why : STR("it gives no reason"), 400)));
 }
+
+struct hive_question hive_ask_about(const struct hive_import *self, struct hive_link *link,
+                                    const char *method, struct arena *arena)
+{
+    return hive_ask_begin(link, method, self->database, self->name, arena);
+}
+
+struct hive_question hive_request_about(const struct hive_import *self, struct hive_link *link,
+                                        const char *method, struct arena *arena)
+{
+    struct hive_question ask =
+        hive_ask_begin(link, method, (struct str){NULL, 0}, (struct str){NULL, 0}, arena);
+
+    hive_put_head(&ask.out, HIVE_STRUCT, 1);
+    hive_put_text(&ask.out, 1, self->database);
+    hive_put_text(&ask.out, 2, self->name);
+    return ask;
+}

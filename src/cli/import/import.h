@@ -39,6 +39,7 @@ enum import_outcome {
     IMPORT_DIFFERENT,
     IMPORT_FAILED,
     IMPORT_LEFT, /* tarn has no such objects */
+    IMPORT_GONE, /* only tarn has it */
     IMPORT_OUTCOMES
 };
 
@@ -64,6 +65,7 @@ struct import_plan {
     struct import_namespace *namespaces; /* parents before children */
     size_t namespace_count;
     size_t namespace_capacity;
+    bool is_export;
     /* names */
     struct str prefix; /* a namespace put before every name; empty: none */
     const char *const *only;
@@ -78,6 +80,9 @@ struct import_plan {
  * object cannot be imported; empty: it can. Texts are copied. */
 status import_add(struct import_plan *plan, enum catalog_object kind, const struct name *name,
                   struct str location, struct str reason, struct diag *diag);
+/* The same for an object of another kind, or one whose outcome is known. */
+status import_add_other(struct import_plan *plan, const char *kind, const struct name *name,
+                        enum import_outcome outcome, struct str reason, struct diag *diag);
 /* `properties` is JSON; empty: {}. */
 status import_add_namespace(struct import_plan *plan, const struct name *name,
                             struct str properties, struct diag *diag);
@@ -121,6 +126,7 @@ struct import_run {
     _Atomic size_t partitions; /* of Hive tables that were read */
     size_t parallel;
     bool overwrite;
+    bool force; /* also over changes that were made in tarn */
     bool dry_run;
     const char *resume_file; /* NULL: none */
     size_t namespaces_made;

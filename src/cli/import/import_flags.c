@@ -35,6 +35,7 @@ status import_read_flags(struct cli *cli, struct import_plan *plan, struct impor
                                .plan = plan,
                                .parallel = (size_t)parallel,
                                .overwrite = args_has(cli->args, "overwrite"),
+                               .force = args_has(cli->args, "force"),
                                .dry_run = cli->dry_run,
                                .resume_file = args_get(cli->args, "resume")};
     return OK;

@@ -2,61 +2,10 @@
 /*
  * import_hive.c - a plan from the listings of a Hive Metastore.
  */
+#include "base/id_set.h"
 #include "cli/import/hive.h"
 
 static const struct str absent = {NULL, 0};
-
-static void put(struct json_writer *w, struct str name, struct str value)
-{
-    if (value.size == 0)
-        return;
-    jw_key_str(w, name);
-    jw_str(w, value);
-}
-
-/* With the properties that the Metastore's API of tarn gives a namespace. */
-static status add_database(struct import_plan *plan, struct hive_link *link, struct str name,
-                           struct diag *diag)
-{
-    static const char *const own[] = {"comment", "location", "hive.location",
-                                      "hive.metastore.database.owner"};
-    static const int ids[] = {DATABASE_DESCRIPTION, DATABASE_LOCATION, DATABASE_LOCATION,
-                              DATABASE_OWNER};
-    struct hive_question ask = hive_ask_begin(link, "get_database", name, absent, plan->arena);
-    struct hive_value database, value;
-    struct json_writer w;
-    struct buf properties;
-
-    TRY(hive_ask(&ask, diag, &database));
-    buf_init(&properties, plan->arena, SIZE_MAX);
-    json_writer_init(&w, &properties);
-    jw_object(&w);
-    for (size_t i = 0; i < COUNTOF(own); i++)
-        put(&w, str_from(own[i]), hive_text(database, ids[i]));
-    for (struct hive_iter iter = hive_iter(hive_field(database, DATABASE_PARAMETERS, HIVE_MAP));
-         hive_next(&iter, &value);) {
-        bool is_own = iter.key.type != HIVE_TEXT;
-        for (size_t i = 0; i < COUNTOF(own); i++)
-            is_own |= str_is(hive_as_text(iter.key), own[i]);
-        put(&w, hive_as_text(iter.key), is_own ? absent : hive_as_text(value));
-    }
-    jw_end(&w);
-    return import_add_namespace(plan, &(struct name){.levels = {name}, .count = 1},
-                                buf_view(&properties), diag);
-}
-
-static status add_left(struct import_plan *plan, const struct name *name, const char *kind,
-                       const char *why, struct diag *diag)
-{
-    size_t at = plan->count;
-
-    TRY(import_add(plan, CATALOG_OBJECT_TABLE, name, STR(""), str_from(why), diag));
-    if (plan->count > at) {
-        plan->items[at].outcome = IMPORT_LEFT;
-        plan->items[at].kind_name = kind;
-    }
-    return OK;
-}
 
 static status add_contents(struct import_plan *plan, struct hive_link *link, struct str database,
                            struct diag *diag)
@@ -72,11 +21,10 @@ static status add_contents(struct import_plan *plan, struct hive_link *link, str
         TRY(import_add(plan, CATALOG_OBJECT_TABLE, &name, STR(""), STR(""), diag));
     }
     ask = hive_ask_begin(link, "get_functions", database, STR("*"), plan->arena);
-    if (!is_ok(hive_ask(&ask, NULL, &names)))
-        return OK;
+    TRY(hive_ask(&ask, diag, &names));
     for (struct hive_iter iter = hive_iter(names); hive_next(&iter, &one);) {
         name.levels[1] = hive_as_text(one);
-        TRY(add_left(plan, &name, "function", "tarn keeps no functions of Hive", diag));
+        TRY(import_add_other(plan, HIVE_FUNCTION_KIND, &name, IMPORT_PENDING, STR(""), diag));
     }
     return OK;
 }
@@ -89,7 +37,8 @@ static status add_all(struct import_plan *plan, struct hive_link *link, struct d
 
     TRY(hive_ask(&ask, diag, &names));
     for (struct hive_iter iter = hive_iter(names); hive_next(&iter, &one);) {
-        TRY(add_database(plan, link, hive_as_text(one), diag));
+        TRY(import_add_namespace(plan, &(struct name){.levels = {hive_as_text(one)}, .count = 1},
+                                 STR(""), diag));
         TRY(add_contents(plan, link, hive_as_text(one), diag));
     }
     ask = hive_ask_begin(link, "get_catalogs", absent, absent, plan->arena);
@@ -98,8 +47,9 @@ static status add_all(struct import_plan *plan, struct hive_link *link, struct d
     for (struct hive_iter iter = hive_iter(hive_field(names, 1, HIVE_LIST));
          hive_next(&iter, &one);)
         if (!str_is(hive_as_text(one), HIVE_CATALOG))
-            TRY(add_left(plan, &(struct name){.levels = {hive_as_text(one)}, .count = 1}, "catalog",
-                         "only the Metastore's default catalog is imported", diag));
+            TRY(import_add_other(
+                plan, "catalog", &(struct name){.levels = {hive_as_text(one)}, .count = 1},
+                IMPORT_LEFT, STR("only the Metastore's default catalog is imported"), diag));
     return OK;
 }
 
@@ -111,8 +61,82 @@ status import_from_hive(struct import_plan *plan, const char *address, struct di
         return FAIL(diag, USAGE,
                     "--prefix would hide the tables from Hive's clients: import into a warehouse "
                     "of their own");
-    plan->never = "roles, grants, constraints and column statistics";
+    plan->never = "roles, grants and constraints";
     status result = add_all(plan, &link, diag);
     hive_link_close(&link);
+    return result;
+}
+
+/* --- after a run --- */
+
+static struct hash128 id_of(const struct import_item *item)
+{
+    return hash128(item->source, str_is(str_from(item->kind_name), HIVE_FUNCTION_KIND));
+}
+
+static status add_gone(struct import_run *run, struct id_set *known, struct diag *diag)
+{
+    struct import_plan *plan = run->plan;
+    struct import_plan own = {plan->arena, .only = plan->only, .only_count = plan->only_count,
+                              .exclude = plan->exclude, .exclude_count = plan->exclude_count};
+    struct hive_link target = {.remote = run->target};
+
+    TRY(add_all(&own, &target, diag));
+    for (size_t i = 0; i < plan->count; i++)
+        TRY(id_set_add(known, id_of(&plan->items[i]), diag, NULL, NULL));
+    for (size_t i = 0; i < own.count; i++) {
+        struct name name;
+        if (id_set_find(known, id_of(&own.items[i])) != NULL)
+            continue;
+        TRY(name_parse(plan->arena, own.items[i].source, diag, &name));
+        TRY(import_add_other(plan, own.items[i].kind_name, &name, IMPORT_GONE,
+                             STR("the Metastore does not have it; if it was dropped or renamed "
+                                 "there, drop it in tarn without its files"),
+                             diag));
+    }
+    return OK;
+}
+
+static struct str above(struct str path)
+{
+    return str_slice(path, 0, (size_t)i64_max(str_rfind(path, '/'), 0));
+}
+
+/* The server has judged each new table alone. No table may lie in or around an Iceberg table. */
+static status find_nested(struct import_plan *plan, struct id_set *known, struct diag *diag)
+{
+    enum { ANY_AT = 2, ICEBERG_AT, ANY_BELOW, ICEBERG_BELOW };
+
+    for (struct import_item *item = plan->items; item < plan->items + plan->count; item++) {
+        bool is_iceberg = item->kind_name == NULL;
+        struct str folder =
+            hive_without_scheme(is_iceberg ? above(above(item->location)) : item->location);
+        if (item->outcome != IMPORT_REGISTERED || folder.size == 0)
+            continue;
+        bool is_nested =
+            id_set_find(known, hash128(folder, is_iceberg ? ANY_BELOW : ICEBERG_BELOW)) != NULL;
+        for (struct str top = above(folder); top.size > 0; top = above(top))
+            is_nested |= id_set_find(known, hash128(top, is_iceberg ? ANY_AT : ICEBERG_AT)) != NULL;
+        if (is_nested) {
+            item->outcome = IMPORT_FAILED;
+            item->reason = STR("another new table lies in it or around it, and one of the two is "
+                               "an Iceberg table: only one can be imported");
+            continue;
+        }
+        for (uint64_t kind = ANY_AT; folder.size > 0; kind = ANY_BELOW, folder = above(folder))
+            for (uint64_t more = 0; more <= is_iceberg; more++)
+                TRY(id_set_add(known, hash128(folder, kind + more), diag, NULL, NULL));
+    }
+    return OK;
+}
+
+status hive_import_finish(struct import_run *run, struct diag *diag)
+{
+    struct id_set known = {allocator_heap(), 1};
+    status result = run->dry_run ? find_nested(run->plan, &known, diag) : OK;
+
+    if (is_ok(result))
+        result = add_gone(run, &known, diag);
+    id_set_deinit(&known);
     return result;
 }

@@ -71,6 +71,18 @@ status import_add(struct import_plan *plan, enum catalog_object kind, const stru
     return OK;
 }
 
+status import_add_other(struct import_plan *plan, const char *kind, const struct name *name,
+                        enum import_outcome outcome, struct str reason, struct diag *diag)
+{
+    size_t at = plan->count;
+    TRY(import_add(plan, CATALOG_OBJECT_TABLE, name, STR(""), reason, diag));
+    if (plan->count > at) {
+        plan->items[at].outcome = outcome;
+        plan->items[at].kind_name = kind;
+    }
+    return OK;
+}
+
 static status put_namespace(struct import_plan *plan, struct str target, struct str properties,
                             bool is_needed, struct diag *diag)
 {

@@ -9,7 +9,7 @@ static const char *const outcome_names[IMPORT_OUTCOMES] = {
     [IMPORT_REPLACED] = "replaced",   [IMPORT_SAME] = "same",
     [IMPORT_AHEAD] = "ahead",         [IMPORT_RESUMED] = "resumed",
     [IMPORT_DIFFERENT] = "different", [IMPORT_FAILED] = "failed",
-    [IMPORT_LEFT] = "left",
+    [IMPORT_LEFT] = "left",           [IMPORT_GONE] = "gone",
 };
 
 static const char *kind_of(const struct import_item *item)

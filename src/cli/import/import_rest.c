@@ -47,6 +47,27 @@ static status list_objects(struct walk *walk, const struct name *name, enum cata
     return listed;
 }
 
+static status visit_hive_table(void *context, const struct json *item, struct diag *diag)
+{
+    struct walk *walk = context;
+    struct name name = client_levels(json_get(item, "namespace"));
+    name.count = 2;
+    name.levels[1] = json_text(item, "name");
+    return import_add_other(walk->plan, "hive-table", &name, IMPORT_LEFT,
+                            STR("an Iceberg catalog cannot hold it: run `tarn table adopt` first, "
+                                "or `tarn import --from-hive` in another tarn"),
+                            diag);
+}
+
+static status list_hive_tables(struct walk *walk, const struct name *name, struct diag *diag)
+{
+    struct arena *arena = walk->plan->arena;
+    struct str path =
+        arena_printf(arena, "%.*s/" CLIENT_HIVE_TABLES,
+                     STR_ARG(remote_namespace_path(walk->remote, arena, name, name->count)));
+    return remote_list(walk->remote, path, "hive-tables", arena, visit_hive_table, walk, diag);
+}
+
 static status add_namespace(struct walk *walk, const struct name *name, struct diag *diag)
 {
     struct arena *arena = walk->plan->arena;
@@ -74,6 +95,8 @@ static status visit_namespace(void *context, const struct json *levels, struct d
     TRY(add_namespace(walk, &name, diag));
     TRY(list_objects(walk, &name, CATALOG_OBJECT_TABLE, diag));
     TRY(list_objects(walk, &name, CATALOG_OBJECT_VIEW, diag));
+    if (walk->plan->is_export && name.count == 1)
+        TRY(list_hive_tables(walk, &name, diag));
     return list_below(walk, &name, diag);
 }
 

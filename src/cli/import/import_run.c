@@ -57,6 +57,9 @@ static struct str bare_location(struct str location)
 {
     if (str_starts(location, STR("file:")))
         location = str_from_pos(location, 5);
+    if (str_starts(location, STR("s3:")) || str_starts(location, STR("s3a:")) ||
+        str_starts(location, STR("s3n:")))
+        location = str_from_pos(location, (size_t)str_find(location, ':'));
     while (location.size > 1 && location.data[0] == '/' && location.data[1] == '/')
         location = str_from_pos(location, 1);
     while (location.size > 1 && location.data[location.size - 1] == '/')
@@ -190,15 +193,19 @@ static status compare(struct worker *worker, const struct import_item *item,
     return OK;
 }
 
-/* *out stays PENDING for an Iceberg table or view, which is registered as any other. */
 static status take_from_hive(struct worker *worker, struct import_item *item, struct diag *diag,
                              enum import_outcome *out, struct str *out_reason)
 {
     struct hive_link target = {.remote = &worker->target};
     struct hive_import import = {worker->shared->run, &worker->hive, &target,
                                  &worker->arena,      diag,          .kind = item->kind};
-    status result = hive_import_table(&import, item->source);
+    struct name name;
 
+    TRY(name_parse_object(&worker->arena, item->source, diag, &name));
+    import.database = name.levels[0];
+    import.name = name.levels[1];
+    status result =
+        item->kind_name != NULL ? hive_import_function(&import) : hive_import_table(&import);
     keep_location(worker, item, import.location.size > 0 ? import.location : STR("-"));
     item->kind = import.kind;
     item->kind_name = import.kind_name;
@@ -213,10 +220,9 @@ static status import_one(struct worker *worker, struct import_item *item, struct
     const struct import_run *run = worker->shared->run;
     struct remote_reply reply = {.http = 409};
     struct name name;
-    TRY(run->hive != NULL ? take_from_hive(worker, item, diag, out, out_reason)
-                          : find_location(worker, item, diag));
-    if (*out != IMPORT_PENDING)
-        return OK;
+    if (run->hive != NULL)
+        return take_from_hive(worker, item, diag, out, out_reason);
+    TRY(find_location(worker, item, diag));
     *out = IMPORT_REGISTERED;
     if (run->target == NULL)
         return OK;
@@ -259,7 +265,9 @@ static void keep_outcome(struct shared *shared, struct import_item *item,
         item->reason = arena_copy(shared->run->plan->arena, reason);
     shared->done++;
     shared->unreachable = unreachable ? shared->unreachable + 1 : 0;
-    if (shared->resume != NULL && is_success(outcome)) {
+    /* The file could not tell a function from a table of the same name. */
+    if (shared->resume != NULL && is_success(outcome) &&
+        !str_is(str_from(item->kind_name), HIVE_FUNCTION_KIND)) {
         fprintf(shared->resume, "%.*s\t%.*s\t%s\n", STR_ARG(item->target), STR_ARG(item->location),
                 catalog_kind_of(item->kind)->name);
         (void)fflush(shared->resume);
@@ -485,7 +493,7 @@ static status skip_resumed(struct import_run *run, struct diag *diag)
         struct import_item *item = &run->plan->items[i];
         const struct import_item *found =
             bsearch(item, earlier.items, earlier.count, sizeof(*earlier.items), by_target);
-        if (found == NULL || item->outcome != IMPORT_PENDING ||
+        if (found == NULL || item->kind_name != NULL || item->outcome != IMPORT_PENDING ||
             (item->location.size > 0 && !import_same_place(item->location, found->location)))
             continue;
         item->outcome = IMPORT_RESUMED;
@@ -513,6 +521,11 @@ static status begin(struct shared *shared, struct diag *diag)
     struct import_run *run = shared->run;
     TRY(open_resume(shared, diag));
     TRY(import_complete(run->plan, diag));
+    if (run->hive != NULL) {
+        TRY(hive_import_databases(run, diag));
+        TRY(run_workers(shared, diag));
+        return shared->unreachable > 0 ? OK : hive_import_finish(run, diag);
+    }
     for (size_t i = 0; run->target != NULL && i < run->plan->namespace_count; i++)
         TRY(make_namespace(run, &run->plan->namespaces[i], diag));
     return run_workers(shared, diag);

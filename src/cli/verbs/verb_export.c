@@ -40,7 +40,7 @@ static status export_all(struct cli *cli, struct import_run *run, struct remote 
 
 int cli_export(struct cli *cli)
 {
-    struct import_plan plan = {.arena = cli->arena};
+    struct import_plan plan = {.arena = cli->arena, .is_export = true};
     struct import_run run;
     struct remote own = {.http = NULL};
     struct remote other = {.http = NULL};

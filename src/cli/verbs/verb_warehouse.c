@@ -188,7 +188,7 @@ static status write_storage(struct cli *cli, struct json_writer *w, const struct
 /* Flags that are members of the body under their own names. */
 static status write_plain(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
-    static const char *const names[] = {"publish", "layout", "scan-planning",
+    static const char *const names[] = {"publish", "layout", "scan-planning", "hive-includes",
                                         "metadata-compression"};
     static const char *const switches[] = {"shared-locations", "delta-log"};
     for (size_t i = 0; i < COUNTOF(names); i++) {

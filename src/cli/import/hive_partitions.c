@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * hive_partitions.c - copies the partitions and the column statistics of one table.
+ */
+#include "base/id_set.h"
+#include "cli/import/hive.h"
+#include "table/hive/statistics.h"
+
+enum { BATCH = 1000, STATISTICS_BATCH = 2000, SCRATCH_BYTES = 1 << 30 };
+
+struct copy {
+    struct hive_import *import;
+    bool was_there, writes;
+    size_t differences;
+    struct id_set seen; /* names, or the partitions of one batch by their values */
+    struct arena scratch;
+};
+
+static status get_names(struct hive_import *self, struct hive_link *link, struct hive_value *out)
+{
+    struct hive_question ask = hive_ask_about(self, link, "get_partition_names", self->arena);
+
+    hive_put_number(&ask.out, HIVE_I16, 3, -1);
+    return hive_ask(&ask, self->diag, out);
+}
+
+static status drop_others(struct copy *copy, struct hive_value names)
+{
+    struct hive_import *self = copy->import;
+    struct hive_value there, name, ignored;
+
+    TRY(get_names(self, self->target, &there));
+    for (struct hive_iter iter = hive_iter(names); hive_next(&iter, &name);)
+        TRY(id_set_add(&copy->seen, hash128(name.bytes, 0), self->diag, NULL, NULL));
+    for (struct hive_iter iter = hive_iter(there); hive_next(&iter, &name);) {
+        if (id_set_find(&copy->seen, hash128(name.bytes, 0)) != NULL)
+            continue;
+        copy->differences++;
+        arena_reset(&copy->scratch);
+        struct hive_question ask =
+            hive_ask_about(self, self->target, "drop_partition_by_name", &copy->scratch);
+        hive_put_value(&ask.out, 3, name);
+        /* Set deleteData to false, since an import must never delete a file. */
+        hive_put_number(&ask.out, HIVE_BOOL, 4, false);
+        if (copy->writes)
+            TRY(hive_ask(&ask, self->diag, &ignored));
+    }
+    return OK;
+}
+
+/* Takes the next names from `names`. */
+static status get_batch(struct copy *copy, struct hive_link *link, struct hive_iter *names,
+                        struct hive_value *out)
+{
+    struct hive_question ask =
+        hive_ask_about(copy->import, link, "get_partitions_by_names", &copy->scratch);
+    struct hive_items list = hive_list_begin(&ask.out, 3, HIVE_TEXT);
+
+    for (struct hive_value name; list.count < BATCH && hive_next(names, &name); list.count++)
+        hive_put_item(&ask.out, hive_as_text(name));
+    hive_items_end(&ask.out, list);
+    return hive_ask(&ask, copy->import->diag, out);
+}
+
+static struct hash128 id_of(struct hive_value partition)
+{
+    return hash128(hive_field(partition, PARTITION_VALUES, HIVE_LIST).bytes, 0);
+}
+
+static status copy_batch(struct copy *copy, struct hive_iter *names)
+{
+    struct hive_import *self = copy->import;
+    struct hive_question add =
+        hive_request_about(self, self->target, "add_partitions_req", &copy->scratch);
+    struct hive_question alter =
+        hive_ask_about(self, self->target, "alter_partitions", &copy->scratch);
+    struct hive_items added = hive_list_begin(&add.out, 3, HIVE_STRUCT);
+    struct hive_items altered = hive_list_begin(&alter.out, 3, HIVE_STRUCT);
+    struct hive_value wanted, there = {HIVE_ABSENT}, one, *known;
+    struct hive_iter again = *names;
+
+    TRY(get_batch(copy, self->source, names, &wanted));
+    if (copy->was_there)
+        TRY(get_batch(copy, self->target, &again, &there));
+    for (struct hive_iter iter = hive_iter(there); hive_next(&iter, &one); *known = one)
+        TRY(id_set_add(&copy->seen, id_of(one), self->diag, (void *)&known, NULL));
+    for (struct hive_iter iter = hive_iter(wanted); hive_next(&iter, &one);) {
+        known = id_set_find(&copy->seen, id_of(one));
+        if (known != NULL &&
+            hive_is_same_parameters(hive_field(one, PARTITION_PARAMETERS, HIVE_MAP),
+                                    hive_field(*known, PARTITION_PARAMETERS, HIVE_MAP),
+                                    hive_is_change_time) &&
+            hive_is_same_files(hive_field(one, PARTITION_STORAGE, HIVE_STRUCT),
+                               hive_field(*known, PARTITION_STORAGE, HIVE_STRUCT)))
+            continue;
+        struct buf *out = known == NULL ? &add.out : &alter.out;
+        hive_put_fields(out, one, HIVE_BIT(PARTITION_CATALOG));
+        hive_put_end(out);
+        (known == NULL ? &added : &altered)->count++;
+    }
+    if (!copy->was_there || !copy->writes) /* Otherwise the comparison has counted them. */
+        self->run->partitions += hive_count(wanted);
+    copy->differences += added.count + altered.count;
+    hive_items_end(&alter.out, altered);
+    hive_items_end(&add.out, added);
+    hive_put_number(&add.out, HIVE_BOOL, 4, true);  /* ifNotExists: an answer may have been lost */
+    hive_put_number(&add.out, HIVE_BOOL, 5, false); /* needResult */
+    hive_put_end(&add.out);
+    if (copy->writes && added.count > 0)
+        TRY(hive_ask(&add, self->diag, &one));
+    return copy->writes && altered.count > 0 ? hive_ask(&alter, self->diag, &one) : OK;
+}
+
+static status copy_partitions(struct copy *copy)
+{
+    struct hive_import *self = copy->import;
+    struct hive_value names;
+    status result = OK;
+
+    TRY(get_names(self, self->source, &names));
+    if (!copy->was_there && !copy->writes) {
+        self->run->partitions += hive_count(names);
+        return OK;
+    }
+    copy->seen = (struct id_set){allocator_heap(), sizeof(struct hive_value)};
+    arena_init(&copy->scratch, allocator_heap(), SCRATCH_BYTES);
+    if (copy->was_there)
+        result = drop_others(copy, names);
+    for (struct hive_iter iter = hive_iter(names); is_ok(result) && iter.left > 0;) {
+        id_set_deinit(&copy->seen);
+        copy->seen = (struct id_set){allocator_heap(), sizeof(struct hive_value)};
+        arena_reset(&copy->scratch);
+        result = copy_batch(copy, &iter);
+    }
+    id_set_deinit(&copy->seen);
+    arena_deinit(&copy->scratch);
+    return result;
+}
+
+status hive_copy_partitions(struct hive_import *self, bool was_there, bool writes,
+                            size_t *out_differences)
+{
+    struct copy copy = {self, was_there, writes};
+
+    TRY(copy_partitions(&copy));
+    *out_differences = copy.differences;
+    return OK;
+}
+
+/* --- column statistics --- */
+
+static void put_statistics(struct hive_import *self, struct str partition,
+                           struct hive_value columns, struct buf *out, struct hive_items *list)
+{
+    if (hive_count(columns) == 0)
+        return;
+    hive_put_head(out, HIVE_STRUCT, STATISTICS_SUBJECT);
+    hive_put_number(out, HIVE_BOOL, SUBJECT_IS_TABLE, partition.data == NULL);
+    hive_put_text(out, SUBJECT_DATABASE, self->database);
+    hive_put_text(out, SUBJECT_TABLE, self->name);
+    hive_put_text(out, SUBJECT_PARTITION, partition);
+    hive_put_end(out);
+    hive_put_value(out, STATISTICS_COLUMNS, columns);
+    hive_put_end(out);
+    list->count++;
+}
+
+/* Those of the next partitions, or of the table if there are none. */
+static status copy_statistics(struct hive_import *self, struct hive_value columns,
+                              struct hive_iter *names, struct arena *arena)
+{
+    const struct str absent = {NULL, 0};
+    bool is_table = names->left == 0;
+    struct hive_question get = hive_request_about(
+        self, self->source, is_table ? "get_table_statistics_req" : "get_partitions_statistics_req",
+        arena);
+    struct hive_question set =
+        hive_ask_begin(self->target, "set_aggr_stats_for", absent, absent, arena);
+    struct hive_items list = hive_list_begin(&get.out, 3, HIVE_TEXT);
+    struct hive_value one, found;
+
+    for (struct hive_iter iter = hive_iter(columns); hive_next(&iter, &one); list.count++)
+        hive_put_item(&get.out, hive_text(one, COLUMN_NAME));
+    hive_items_end(&get.out, list);
+    if (!is_table) {
+        for (list = hive_list_begin(&get.out, 4, HIVE_TEXT);
+             list.count * hive_count(columns) < STATISTICS_BATCH && hive_next(names, &one);
+             list.count++)
+            hive_put_item(&get.out, hive_as_text(one));
+        hive_items_end(&get.out, list);
+    }
+    hive_put_text(&get.out, is_table ? 6 : 7, STR("hive")); /* the engine */
+    hive_put_end(&get.out);
+    TRY(hive_ask(&get, self->diag, &found));
+    hive_put_head(&set.out, HIVE_STRUCT, 1);
+    list = hive_list_begin(&set.out, 1, HIVE_STRUCT);
+    put_statistics(self, absent, hive_field(found, 1, HIVE_LIST), &set.out, &list);
+    for (struct hive_iter iter = hive_iter(hive_field(found, 1, HIVE_MAP)); hive_next(&iter, &one);)
+        put_statistics(self, hive_as_text(iter.key), one, &set.out, &list);
+    hive_items_end(&set.out, list);
+    hive_put_end(&set.out);
+    return list.count == 0 ? OK : hive_ask(&set, self->diag, &found);
+}
+
+status hive_copy_statistics(struct hive_import *self, struct hive_value table)
+{
+    struct hive_value columns = hive_field(hive_field(table, TABLE_STORAGE, HIVE_STRUCT),
+                                           STORAGE_COLUMNS, HIVE_LIST),
+                      names = {HIVE_ABSENT};
+    struct arena scratch;
+    status result;
+
+    if (hive_is_view(table) || hive_count(columns) == 0)
+        return OK;
+    if (hive_count(hive_field(table, TABLE_KEYS, HIVE_LIST)) > 0)
+        TRY(get_names(self, self->source, &names));
+    struct hive_iter iter = hive_iter(names);
+    arena_init(&scratch, allocator_heap(), SCRATCH_BYTES);
+    do {
+        arena_reset(&scratch);
+        result = copy_statistics(self, columns, &iter, &scratch);
+    } while (is_ok(result) && iter.left > 0);
+    arena_deinit(&scratch);
+    return result;
+}

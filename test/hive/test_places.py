@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A Metastore over several buckets, and tables that come to the same folder."""
+
+import door
+import files
+from both import ids, rows
+from door import t
+from lake import refused
+from waiting import until
+
+
+def test_one_catalog_over_two_buckets():
+    with door.started() as lake:
+        cold, hive = lake.new_warehouse("cold"), door.client(lake.hive_port)
+        lake.admin.tarn("warehouse", "update", "lake", "--hive-includes", "cold")
+        hive.create_database(t.Database("ns", "in the first bucket"))
+        hive.create_database(t.Database("old", None, files.url(f"{cold.root}/old.db")))
+        hive.create_table(door.table("a", database="old"))
+        hive.create_table(door.table("near"))
+        hive.create_table(door.table("far", location=files.url(f"{cold.root}/far")))
+        catalog = door.catalog(lake.hive_port)
+        catalog.create_table("ns.ice", rows().schema,
+                             location=files.url(f"{cold.root}/ice")).append(rows(1))
+        assert hive.get_all_databases() == ["default", "ns", "old"]
+        assert hive.get_database("ns").description == "in the first bucket"
+        assert hive.get_all_tables("ns") == ["far", "ice", "near"]
+        assert ids(cold.as_iceberg("ice")) == [1]
+        for taken in (lambda: hive.create_table(door.table("far")),
+                      lambda: hive.create_database(t.Database("old")),
+                      lambda: door.alter(hive, "ice", lambda x: setattr(x, "tableName", "near"))):
+            with refused("already exists"):
+                taken()
+        cold.create("near", {})
+        with refused("Several warehouses"):
+            door.get(hive, "near")
+        cold.catalog.drop_table("ns.near")
+
+        admin = lake.guarded()
+        admin.tarn("grant", "read", "on", "table", "ns.far", "to", "guest", "--warehouse", "cold")
+        guest = door.over_http(lake.uri, lake.user("guest").token)
+        assert guest.get_all_databases() == ["default", "ns"] and guest.get_database("ns")
+        assert guest.get_all_tables("ns") == [door.get(guest, "far").tableName]
+
+        hive = door.over_http(lake.uri, admin.token)
+        made = [door.put(door.get(hive, *each).sd.location, rows(1))
+                for each in (("a", "old"), ("far",), ("near",))]
+        assert [each.startswith(cold.root) for each in made] == [True, True, False]
+        with refused("not empty"):
+            hive.drop_database("ns", True, False)
+        for name in ("ns", "old"):
+            hive.drop_database(name, True, True)
+        assert hive.get_all_databases() == ["default"] and not any(map(files.exists, made))
+
+
+def remove_orphans(lake, name):
+    orphan = door.put(f"{lake.folder(name)}/data", rows(0), "orphan.parquet")
+    for each in files.below(lake.folder(name)):
+        files.age(each)
+    lake.tarn("table", "orphans", f"ns.{name}", "--grace", "0s", "--max-share", "100", "--yes")
+    return orphan
+
+
+def test_build_and_rename():
+    lake, _ = door.shared()
+    catalog = door.catalog(lake.hive_port)
+    for night in (1, 2, 3):
+        catalog.create_table("ns.nightly_tmp", rows().schema).append(rows(night))
+        if night > 1:
+            assert lake.folder("nightly") == lake.folder("nightly_tmp")
+            assert not files.exists(remove_orphans(lake, "nightly_tmp"))
+            assert ids(lake.as_iceberg("nightly")) == [night - 1]
+            old, = lake.data_files("nightly")
+            lake.admin.call("DELETE",
+                            "/v1/lake/namespaces/ns/tables/nightly?purgeRequested=true&force=true")
+            until(lambda old=old: not files.exists(old), "the purge")
+        catalog.rename_table("ns.nightly_tmp", "ns.nightly")
+        assert ids(lake.as_iceberg("nightly")) == [night]
+    with refused("is taken"):
+        catalog.create_table("ns.chosen", rows().schema, location=lake.table("nightly").location())
+
+
+def test_a_migrated_table_and_its_backup_keep_each_others_files():
+    lake, hive = door.shared()
+    hive.create_table(door.table("m_backup_", EXTERNAL="TRUE", **{"external.table.purge": "true"}))
+    folder = files.url(door.get(hive, "m_backup_").sd.location)
+    taken, left = (door.put(folder, rows(1), name) for name in ("a.parquet", "data/b.parquet"))
+    door.catalog(lake.hive_port).create_table(
+        "ns.m", rows().schema, location=folder,
+        properties={"migrated": "true"}).add_files([files.url(taken)])
+    remove_orphans(lake, "m")
+    assert files.exists(left)
+    hive.drop_table("ns", "m_backup_", True)
+    assert ids(lake.as_iceberg("m")) == [1]
+
+
+def test_a_shared_folder_opens_no_table_to_other_users():
+    with door.started(is_production=True) as lake:
+        admin, hive = lake.admin, door.client(lake.hive_port)
+        hive.create_database(t.Database("ns"))
+        folder = f"{lake.root}/ns/tmp"
+        lake.catalog.create_table("ns.secret", rows().schema, location=folder)
+        other = lake.create("other", {}).metadata.model_copy(update={"location": folder})
+        entry = door.table("tmp", table_type="ICEBERG", metadata_location=files.write(
+            f"{folder}/metadata/00000-new.metadata.json", other.model_dump_json()))
+        admin.tarn("grant", "create", "on", "namespace", "ns", "to", "builder")
+        builder = door.over_http(lake.uri, lake.user("builder").token)
+        with refused("is taken"):
+            builder.create_table(entry)
+        admin.tarn("grant", "write", "on", "table", "ns.secret", "to", "builder")
+        builder.create_table(entry)
+        for name, count in (("tmp", 0), ("secret", 1)):
+            admin.tarn("grant", "read", "on", "table", f"ns.{name}", "to", "reader")
+            assert count == len(lake.user("reader").call(
+                "GET", "/v1/lake/namespaces/ns/tables/tmp/credentials")["storage-credentials"])
