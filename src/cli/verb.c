@@ -73,6 +73,17 @@ static struct str nearest(struct client *client, const struct name *name, size_t
     return buf_view(&text);
 }
 
+const struct json *verb_hive_table(struct client *client, const struct name *name, const char *kind)
+{
+    struct reply reply;
+    if (kind == NULL || strcmp(kind, "tables") != 0 || name->count != 2)
+        return NULL;
+    struct str path = arena_printf(client->cli->arena, "%.*s?snapshots=refs&" CLIENT_HIVE,
+                                   STR_ARG(client_object_path(client, name, kind)));
+    bool is_answered = client_call(client, "GET", path, STR(""), &reply) == CLI_OK;
+    return is_answered && json_get(reply.json, "hive-table") != NULL ? reply.json : NULL;
+}
+
 int verb_refused(struct client *client, const char *method, struct str path,
                  const struct reply *reply, const struct name *name, const char *kind)
 {
@@ -80,7 +91,9 @@ int verb_refused(struct client *client, const char *method, struct str path,
     struct str found = STR("");
     const char *fix = NULL;
     bool lacks_namespace = str_is(type, "NoSuchNamespaceException");
-    if (reply->status_code == 404 && lacks_namespace && kind != NULL)
+    if (str_is(type, "NoSuchTableException") && verb_hive_table(client, name, kind) != NULL)
+        fix = "it is a Hive table, and this command needs an Iceberg table: see `tarn table adopt`";
+    else if (reply->status_code == 404 && lacks_namespace && kind != NULL)
         found = nearest(client, name, name->count - 1, NULL);
     else if (reply->status_code == 404)
         found = nearest(client, name, name->count, kind);
@@ -115,7 +128,8 @@ int verb_look_free(struct client *client, const struct name *name, const char *k
 {
     struct reply reply;
     int exit_code = client_call(client, "HEAD", path_to(client, name, kind), STR(""), &reply);
-    if (exit_code != CLI_OK || reply.status_code > 299)
+    if (exit_code != CLI_OK ||
+        (reply.status_code > 299 && verb_hive_table(client, name, kind) == NULL))
         return exit_code;
     struct buf text;
     buf_init(&text, client->cli->arena, SIZE_MAX);
@@ -178,6 +192,7 @@ status verb_write_assignments(struct json_writer *w, const char *const *words, s
 struct listing {
     struct client *client;
     struct print_table table;
+    struct buf hive; /* the names of Hive tables, as struct str */
 };
 
 static int list_item(void *context, const struct json *item)
@@ -185,13 +200,22 @@ static int list_item(void *context, const struct json *item)
     struct listing *listing = context;
     struct str cell =
         client_name_text(listing->client, json_get(item, "namespace"), json_text(item, "name"));
-    print_table_row(&listing->table, &cell);
+    print_table_row(&listing->table, (const struct str[]){cell, STR("iceberg")});
+    return CLI_OK;
+}
+
+static int note_hive_item(void *context, const struct json *item)
+{
+    struct listing *listing = context;
+    struct str name =
+        client_name_text(listing->client, json_get(item, "namespace"), json_text(item, "name"));
+    buf_append(&listing->hive, &name, sizeof(name));
     return CLI_OK;
 }
 
 int verb_list(struct cli *cli, const char *kind)
 {
-    const char *const titles[] = {strcmp(kind, "tables") == 0 ? "table" : "view"};
+    const char *const titles[] = {strcmp(kind, "tables") == 0 ? "table" : "view", "format"};
     struct listing listing;
     struct client client;
     struct name name;
@@ -200,15 +224,22 @@ int verb_list(struct cli *cli, const char *kind)
     if (exit_code != CLI_OK)
         return exit_code;
     listing.client = &client;
-    print_table_init(&listing.table, cli, titles, 1);
+    buf_init(&listing.hive, cli->arena, SIZE_MAX);
     /* Some servers answer an empty list for a namespace that does not exist. */
     struct str path = client_namespace_path(&client, &name, name.count);
     exit_code = client_call(&client, "GET", path, STR(""), &reply);
     if (exit_code == CLI_OK && reply.status_code != 200)
         exit_code = verb_refused(&client, "GET", path, &reply, &name, NULL);
+    if (exit_code == CLI_OK && strcmp(kind, "tables") == 0 && name.count == 1)
+        exit_code = client_list(&client, client_listing_path(&client, &name, CLIENT_HIVE_TABLES),
+                                "hive-tables", note_hive_item, &listing);
+    print_table_init(&listing.table, cli, titles, listing.hive.size > 0 ? 2 : 1);
     if (exit_code == CLI_OK)
         exit_code = client_list(&client, client_listing_path(&client, &name, kind), "identifiers",
                                 list_item, &listing);
+    for (size_t i = 0; i < BUF_COUNT(listing.hive, struct str); i++)
+        print_table_row(&listing.table,
+                        (const struct str[]){BUF_ITEMS(listing.hive, struct str)[i], STR("hive")});
     client_close(&client);
     return exit_code == CLI_OK ? print_table_end(&listing.table) : exit_code;
 }
@@ -254,8 +285,9 @@ int verb_rename(struct cli *cli, const char *kind)
     client_write_name(&w, &target, "name");
     jw_end(&w);
     jw_end(&w);
-    struct str path = arena_printf(cli->arena, "/%s/rename", kind);
-    if (cli->dry_run)
+    struct str path = arena_printf(cli->arena, "/%s/rename%s", kind,
+                                   strcmp(kind, "tables") == 0 ? "?" CLIENT_HIVE : "");
+    if (cli->dry_run && verb_hive_table(&client, &source, kind) == NULL)
         exit_code = verb_look(&client, &source, kind);
     if (cli->dry_run && exit_code == CLI_OK)
         exit_code = verb_look_free(&client, &target, kind);
@@ -296,9 +328,11 @@ int verb_drop(struct cli *cli, const char *kind, const char *what)
         arena_printf(cli->arena, "drop %s%s", what, purge ? " and delete its files:" : "");
     struct str path =
         arena_printf(cli->arena, "%.*s%s", STR_ARG(client_object_path(&client, &name, kind)),
-                     purge ? "?purgeRequested=true" : "");
+                     purge                         ? "?purgeRequested=true&" CLIENT_HIVE
+                     : strcmp(kind, "tables") == 0 ? "?" CLIENT_HIVE
+                                                   : "");
     struct str done = arena_printf(cli->arena, "dropped %s", what);
-    if (cli->dry_run)
+    if (cli->dry_run && verb_hive_table(&client, &name, kind) == NULL)
         exit_code = verb_look(&client, &name, kind);
     if (exit_code == CLI_OK && cli->dry_run && strcmp(kind, "tables") == 0)
         tell_drop(cli, done.data, purge);

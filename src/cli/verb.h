@@ -22,6 +22,9 @@ int verb_look_free(struct client *client, const struct name *name, const char *k
 /* client_refused, with "did you mean" for a name that was not found. */
 int verb_refused(struct client *client, const char *method, struct str path,
                  const struct reply *reply, const struct name *name, const char *kind);
+/* The answer that describes a Hive table of this name; NULL: there is none. */
+const struct json *verb_hive_table(struct client *client, const struct name *name,
+                                   const char *kind);
 int verb_print_properties(struct cli *cli, const struct json *properties);
 void verb_print_columns(struct cli *cli, const struct json *schema);
 /* {"key":"value",...} from KEY=VALUE words. USAGE. */

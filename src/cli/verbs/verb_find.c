@@ -89,14 +89,16 @@ static void list_namespaces(struct find *find, const struct name *parent)
 
 static int visit_namespace(void *context, const struct json *levels)
 {
-    static const char *const kinds[2][2] = {{"tables", "table"}, {"views", "view"}};
+    static const char *const kinds[][3] = {{"tables", "table", "identifiers"},
+                                           {"views", "view", "identifiers"},
+                                           {CLIENT_HIVE_TABLES, "hive-table", "hive-tables"}};
     struct find *find = context;
     struct name name = client_levels(levels);
     offer(find, "namespace", levels, STR(""));
-    for (size_t i = 0; i < 2 && !find->truncated; i++) {
+    for (size_t i = 0; i < COUNTOF(kinds) && !find->truncated; i++) {
         find->kind = kinds[i][1];
         if (client_list(find->client, client_listing_path(find->client, &name, kinds[i][0]),
-                        "identifiers", visit_object, find) != CLI_OK)
+                        kinds[i][2], visit_object, find) != CLI_OK)
             find->incomplete = true;
     }
     if (!find->truncated)

@@ -35,21 +35,22 @@ static struct str text_of(const struct json *object, const char *key)
     return text;
 }
 
-/* Loads the table named by the first argument; `refs_only` leaves out snapshots that no ref
- * names. */
-static int load(struct cli *cli, bool refs_only, struct client *client, struct name *out_name,
+#define REFS_ONLY "?snapshots=refs" /* leaves out the snapshots that no ref names */
+
+/* Loads the table named by the first argument. */
+static int load(struct cli *cli, const char *query, struct client *client, struct name *out_name,
                 struct reply *out)
 {
     int exit_code = verb_begin(cli, true, out_name, client);
     if (exit_code != CLI_OK)
         return exit_code;
     struct str path = client_object_path(client, out_name, "tables");
-    struct str query = refs_only ? STR("?snapshots=refs") : STR("");
-    struct str full = arena_printf(cli->arena, "%.*s%.*s", STR_ARG(path), STR_ARG(query));
+    struct str full = arena_printf(cli->arena, "%.*s%s", STR_ARG(path), query);
     exit_code = client_call(client, "GET", full, STR(""), out);
     if (exit_code == CLI_OK && out->status_code != 200)
         exit_code = verb_refused(client, "GET", path, out, out_name, "tables");
-    if (exit_code == CLI_OK && !json_is(json_get(out->json, "metadata"), JSON_OBJECT))
+    if (exit_code == CLI_OK && !json_is(json_get(out->json, "metadata"), JSON_OBJECT) &&
+        json_get(out->json, "hive-table") == NULL)
         exit_code =
             print_problem(cli, CLI_FAILURE, "the catalog's answer holds no metadata", NULL, NULL);
     if (exit_code != CLI_OK)
@@ -63,7 +64,7 @@ static int load_metadata(struct cli *cli, bool refs_only, const struct json **ou
     struct client client;
     struct name name;
     struct reply reply;
-    int exit_code = load(cli, refs_only, &client, &name, &reply);
+    int exit_code = load(cli, refs_only ? REFS_ONLY : "", &client, &name, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
     client_close(&client);
@@ -132,20 +133,51 @@ static void property_facts(struct cli *cli, struct print_table *table, const str
     }
 }
 
+static void hive_facts(struct cli *cli, struct print_table *table, const struct json *hive)
+{
+    static const char *const texts[] = {"type", "location", "serde", "owner", "sql"};
+    static const char *const lists[][2] = {{"columns", "column"},
+                                           {"partition-keys", "partition key"}};
+    const struct json *column;
+    fact(table, "format", STR("hive"));
+    for (size_t i = 0; i < COUNTOF(texts); i++)
+        fact(table, texts[i], text_of(hive, texts[i]));
+    fact(table, "created", time_text(cli, json_get(hive, "created-ms")));
+    fact(table, "partitions", number_text(cli, json_get(hive, "partitions")));
+    for (size_t i = 0; i < COUNTOF(lists); i++)
+        for (struct json_iter iter = json_iter(json_get(hive, lists[i][0]));
+             json_next(&iter, NULL, &column);)
+            fact(
+                table,
+                arena_printf(cli->arena, "%s %.*s", lists[i][1], STR_ARG(json_text(column, "name")))
+                    .data,
+                text_of(column, "type"));
+    property_facts(cli, table, hive);
+}
+
 int cli_table_get(struct cli *cli)
 {
     static const char *const titles[] = {"fact", "value"};
-    const struct json *metadata;
-    const struct json *result;
     struct print_table table;
-    int exit_code = load_metadata(cli, cli->format == CLI_TABLE, &metadata, &result);
+    struct client client;
+    struct name name;
+    struct reply reply;
+    int exit_code =
+        load(cli, cli->format == CLI_TABLE ? REFS_ONLY "&" CLIENT_HIVE : "?" CLIENT_HIVE, &client,
+             &name, &reply);
     if (exit_code != CLI_OK)
         return exit_code;
+    client_close(&client);
+    const struct json *result = reply.json, *metadata = json_get(result, "metadata");
     if (cli->format == CLI_JSON) {
         print_json_value(cli, result);
         return CLI_OK;
     }
     print_table_init(&table, cli, titles, 2);
+    if (metadata == NULL) {
+        hive_facts(cli, &table, json_get(result, "hive-table"));
+        return print_table_end(&table);
+    }
     fact(&table, "uuid", text_of(metadata, "table-uuid"));
     fact(&table, "format version", number_text(cli, json_get(metadata, "format-version")));
     fact(&table, "location", text_of(metadata, "location"));
@@ -382,7 +414,7 @@ int cli_table_properties(struct cli *cli)
     *moved = *all;
     moved->words[0] = all->words[1];
     cli->args = moved;
-    int exit_code = load(cli, true, &client, &name, &reply);
+    int exit_code = load(cli, REFS_ONLY, &client, &name, &reply);
     cli->args = all;
     if (exit_code != CLI_OK)
         return exit_code;

@@ -53,9 +53,11 @@ static const struct listing {
 } listings[] = {{"namespaces", "Namespaces", "namespace", "More namespaces", "No namespaces.",
                  (const struct html_field[]){{"Namespace", NULL, AS_TEXT}, {NULL}}},
                 {"tables", "Tables", "table", "More tables", "No tables.", table_fields},
+                {"hive-tables", "Hive tables", "table", "More Hive tables", "No Hive tables.",
+                 (const struct html_field[]){{"Table", NULL, AS_TEXT}, {NULL}}},
                 {"views", "Views", "view", "More views", "No views.",
                  (const struct html_field[]){{"View", NULL, AS_TEXT}, {NULL}}}};
-enum { LIST_NAMESPACES, LIST_TABLES };
+enum { LIST_NAMESPACES, LIST_TABLES, LIST_HIVE };
 enum { TREE_ROWS = 12, TREE_ROWS_MAX = 300, TREE_LEVELS_MAX = 8 };
 
 /* The figures are left out if loads would ask the store, or have taken too long. */
@@ -81,6 +83,9 @@ static const struct json *ask_list(struct visit *visit, const struct listing *li
     if (listing == &listings[LIST_NAMESPACES])
         return visit_get(visit, "/v1/%s/namespaces?parent=%s&pageSize=%d&pageToken=%s", warehouse,
                          levels, PAGE_ROWS, token);
+    if (listing == &listings[LIST_HIVE])
+        return visit_get(visit, "/v1/%s/namespaces/%s/tables?x-hive=true&pageSize=%d&pageToken=%s",
+                         warehouse, levels, PAGE_ROWS, token);
     return visit_get(visit, "/v1/%s/namespaces/%s/%s?pageSize=%d&pageToken=%s", warehouse, levels,
                      listing->kind, PAGE_ROWS, token);
 }
@@ -126,7 +131,8 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
     if (visit->query.kind.size > 0 && !str_is(visit->query.kind, listing->kind))
         return;
     const struct json *answer = ask_list(visit, listing);
-    const struct json *list = json_get(answer, is_namespace ? "namespaces" : "identifiers");
+    const struct json *list = json_get(
+        answer, is_namespace || listing == &listings[LIST_HIVE] ? listing->kind : "identifiers");
     if (answer == NULL)
         frame_lack(visit, listing->title);
     if (answer == NULL || (json_size(list) == 0 && !shows_empty))

@@ -88,26 +88,29 @@ static void take_item(struct search *search, const char *kind, const struct json
     }
 }
 
-/* `kind` is "namespace", "table" or "view". */
+/* `kind` is "namespace", "table", "view" or "hive". */
 static void walk_list(struct search *search, const char *kind, struct str levels)
 {
     struct visit *visit = search->visit;
-    bool is_namespace = strcmp(kind, "namespace") == 0;
+    bool is_namespace = strcmp(kind, "namespace") == 0, is_hive = strcmp(kind, "hive") == 0;
     struct str token = STR("");
     for (bool has_more = true; has_more && goes_on(search); has_more = token.size > 0) {
         struct visit_scratch scratch;
         const struct json *item;
         visit_scratch_begin(visit, &scratch);
         struct str list = is_namespace ? visit_printf(visit, "?parent=%.*s&", STR_ARG(levels))
-                                       : visit_printf(visit, "/%.*s/%ss?", STR_ARG(levels), kind);
+                          : is_hive
+                              ? visit_printf(visit, "/%.*s/tables?x-hive=true&", STR_ARG(levels))
+                              : visit_printf(visit, "/%.*s/%ss?", STR_ARG(levels), kind);
         const struct json *answer = visit_get(visit, "/v1/%s/namespaces%spageSize=%d&pageToken=%s",
                                               visit_encoded(visit, search->warehouse), list.data,
                                               LIST_PAGE, visit_encoded(visit, token));
-        struct json_iter iter =
-            json_iter(json_get(answer, is_namespace ? "namespaces" : "identifiers"));
+        struct json_iter iter = json_iter(json_get(answer, is_namespace ? "namespaces"
+                                                           : is_hive    ? "hive-tables"
+                                                                        : "identifiers"));
         search->is_incomplete |= answer == NULL;
         while (json_next(&iter, NULL, &item))
-            take_item(search, kind, item);
+            take_item(search, is_hive ? "table" : kind, item);
         token = arena_copy(search->arena, html_text_at(answer, "next-page-token"));
         visit_scratch_end(visit, &scratch);
     }
@@ -121,6 +124,7 @@ static void walk_warehouse(struct search *search, struct str warehouse)
     for (size_t i = 0; i < BUF_COUNT(search->waiting, struct str) && goes_on(search); i++) {
         struct str levels = BUF_ITEMS(search->waiting, struct str)[i];
         walk_list(search, "table", levels);
+        walk_list(search, "hive", levels);
         walk_list(search, "view", levels);
         walk_list(search, "namespace", levels);
     }

@@ -45,16 +45,52 @@ void page_table_tabs(struct visit *visit)
     html(&visit->body, "</nav>\n");
 }
 
+/* A Hive table has no history, so one page shows all of it. */
+static void write_hive_table(struct visit *visit, const struct json *hive)
+{
+    static const struct html_field facts[] = {
+        {"Type", "type", AS_TEXT},   {"Location", "location", AS_CODE},
+        {"SerDe", "serde", AS_CODE}, {"Partitions", "partitions", AS_COUNT},
+        {"Owner", "owner", AS_TEXT}, {"Created", "created-ms", AS_TIME},
+        {"SQL", "sql", AS_CODE},     {NULL}};
+    static const struct html_field columns[] = {{"Name", "name", AS_TEXT},
+                                                {"Type", "type", AS_CODE},
+                                                {"Comment", "comment", AS_TEXT},
+                                                {NULL}};
+    const char *warehouse = visit_encoded(visit, visit->query.warehouse);
+    const char *name = visit_encoded(visit, visit->query.name);
+    struct buf *out = &visit->body;
+    html(out,
+         "<p class=\"note\">This is a Hive table. Engines use it through the Metastore's API.</p>"
+         "<p class=\"actions\"><a class=\"button\" "
+         "href=\"/console/grants?type=table&amp;warehouse=%s&amp;name=%s\">Access</a></p>",
+         warehouse, name);
+    html_facts(out, "facts", hive, facts);
+    html(out, "<h2>Columns</h2>");
+    html_list(&(struct html_table){out, "Columns", columns}, json_get(hive, "columns"),
+              "The table's SerDe defines its columns.");
+    html(out, "<h2>Partition keys</h2>");
+    html_list(&(struct html_table){out, "Partition keys", columns},
+              json_get(hive, "partition-keys"), "The table has no partition keys.");
+    page_cost(visit,
+              visit_get(visit, "/management/v1/cost?warehouse=%s&table=%s", warehouse, name));
+    html_members(out, "Properties", json_get(hive, "properties"));
+}
+
 const struct json *page_table_open(struct visit *visit, bool with_history)
 {
     const char *path = visit_object_path(visit, "/v1", "tables", &visit->name);
-    const struct json *loaded = with_history ? visit_get(visit, "%s", path) : NULL;
+    const struct json *loaded = with_history ? visit_get(visit, "%s?x-hive=true", path) : NULL;
     bool is_too_long = with_history && loaded == NULL && visit->refusal_code >= 500;
     if (!with_history || is_too_long)
-        loaded = visit_get(visit, "%s?snapshots=refs", path);
+        loaded = visit_get(visit, "%s?snapshots=refs&x-hive=true", path);
     frame_catalog_title(visit);
     if (loaded == NULL) {
         frame_fail(visit);
+        return NULL;
+    }
+    if (json_get(loaded, "hive-table") != NULL) {
+        write_hive_table(visit, json_get(loaded, "hive-table"));
         return NULL;
     }
     page_table_tabs(visit);

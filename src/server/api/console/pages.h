@@ -21,7 +21,8 @@ void page_table(struct visit *visit);
 void page_history(struct visit *visit);
 void page_refs(struct visit *visit);
 void page_table_tabs(struct visit *visit);
-/* Title and tabs of a page about a table. Returns its metadata; NULL: the page has failed. */
+/* Title and tabs of a page about a table. Returns its metadata; NULL: the page has failed, or is
+ * complete because the table is a Hive table. */
 const struct json *page_table_open(struct visit *visit, bool with_history);
 const struct json *page_current_snapshot(const struct json *metadata); /* NULL: none */
 /* The item of an array whose member `key` is `id`; NULL: none. */
