@@ -120,8 +120,8 @@ def test_damaged_and_large_messages():
             connection.sendall(message)
             while connection.recv(1 << 16):
                 pass
-    with refused("get_open_txns"):
-        hive.get_open_txns()
+    with refused("Invalid method name"):
+        hive.getCounters()
     assert "ns" in hive.get_all_databases()
 
 
