@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * hive_fuzz.c - any bytes as a message of the Metastore's API, and as a filter, a pattern, a type
- * and a partition's name.
+ * hive_fuzz.c - any bytes as a message of the Metastore's API, and as a filter, a pattern, a type,
+ * a partition's name and a batch of Spark's stream log.
  */
 #include "table/hive/filter.h"
+#include "table/hive/stream_log.h"
 #include "table/hive/structs.h"
 #include "table/hive/types.h"
 
@@ -73,6 +74,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         walk(message.body, 0, &arena);
     else
         use_as_text(input, &arena);
+    struct id_set files = {.allocator = allocator_heap()};
+    (void)is_ok(hive_stream_batch_parse(input, STR("file:///t"), &files, &arena, NULL));
+    id_set_deinit(&files);
     arena_deinit(&arena);
     return 0;
 }

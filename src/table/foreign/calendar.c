@@ -5,7 +5,6 @@
  */
 #include "table/foreign/calendar.h"
 
-#include "table/foreign/store.h"
 #include "table/parquet/format.h"
 
 enum { GREGORIAN_DAY = -141427, YEAR_1900_DAY = -25567, JULIAN_1970 = 2440588, DAY_S = 86400 };
@@ -42,30 +41,23 @@ static bool has_ancient_bounds(const struct parquet_file *file, size_t column)
     return false;
 }
 
+static bool is_ancient_int96(const void *context, union parquet_value value)
+{
+    struct cursor day = cursor_of(str_from_pos(value.text, sizeof(uint64_t)));
+    (void)context;
+    return cursor_u32le(&day) < JULIAN_1970 + YEAR_1900_DAY;
+}
+
 status foreign_has_shifted_dates(const struct parquet_file *file, const struct parquet_node *leaf,
                                  struct parquet_source *source, struct allocator *allocator,
                                  struct diag *diag, bool *out)
 {
     bool is_int96 = file->columns[leaf->first_column].physical == PARQUET_INT96;
-    status result = OK;
 
     *out = !is_int96 && has_ancient_bounds(file, leaf->first_column) &&
            has_legacy_calendar(file, false);
     if (!is_int96 || !has_legacy_calendar(file, true))
         return OK;
-    for (size_t i = 0; is_ok(result) && !*out && i < file->row_group_count; i++) {
-        struct parquet_cells cells;
-        struct arena arena;
-        arena_init(&arena, allocator, FOREIGN_ARENA_BYTES_MAX);
-        result = parquet_cells_open(file, i, leaf, source, &arena, diag, &cells);
-        for (; is_ok(result) && !cells.is_at_end; result = parquet_cells_next(&cells, diag)) {
-            if (cells.definition != leaf->definition)
-                continue;
-            struct cursor day = cursor_of(str_from_pos(cells.value.text, sizeof(uint64_t)));
-            *out |= cursor_u32le(&day) < JULIAN_1970 + YEAR_1900_DAY;
-        }
-        parquet_cells_close(&cells);
-        arena_deinit(&arena);
-    }
-    return result;
+    return parquet_has_value(&(struct parquet_search){file, leaf, source, is_ancient_int96},
+                             allocator, diag, out);
 }

@@ -71,8 +71,26 @@ static bool parse_decimal(struct str text, struct lake_type *out)
     return true;
 }
 
+static bool parse_length(struct str type, struct foreign_column *column)
+{
+    struct str word = STR("");
+    uint64_t length = 0;
+    if (!str_split(&type, '(', &word) || !(str_is(word, "char") || str_is(word, "varchar")) ||
+        !str_ends(type, STR(")")) || !str_to_u64(str_slice(type, 0, type.size - 1), &length))
+        return false;
+    column->max_length = (uint32_t)u64_min(length, UINT32_MAX);
+    column->is_padded = str_is(word, "char");
+    return length > 0;
+}
+
 static status parse_leaf(struct parser *parser, struct str text, struct foreign_column *column)
 {
+    if (parser->columns->is_hive_style && parse_length(text, column))
+        text = STR("string");
+    if (parser->columns->is_hive_style && str_ends(text, STR(FOREIGN_IN_MILLIS))) {
+        text.size -= STR(FOREIGN_IN_MILLIS).size;
+        parser->columns->has_millis = column->is_in_millis = true;
+    }
     column->spark_type = text;
     parser->columns->has_void |= str_is(text, "void");
     for (size_t i = 0; i < COUNTOF(types); i++) {
@@ -104,7 +122,7 @@ static status note_rule(struct parser *parser, const struct foreign_column *colu
 }
 
 /* Finds the next text type in a type of Spark's SQL, such as struct<a:string,b:varchar(5)>. */
-static bool next_length(struct str *type, uint64_t *out)
+static bool next_length(struct str *type, struct foreign_column *column)
 {
     while (type->size > 0) {
         size_t end = 0;
@@ -113,36 +131,27 @@ static bool next_length(struct str *type, uint64_t *out)
         struct str word = str_trim(str_slice(*type, 0, end));
         bool is_name = end < type->size && type->data[end] == ':';
         *type = str_from_pos(*type, end + 1);
-        *out = 0;
         if (!is_name && str_starts(word, STR("string")))
             return true;
         if (!is_name && (str_starts(word, STR("char(")) || str_starts(word, STR("varchar("))))
-            return str_ends(word, STR(")")) &&
-                   str_to_u64(str_slice(word, (size_t)str_find(word, '(') + 1, word.size - 1),
-                              out) &&
-                   *out > 0;
+            return parse_length(word, column);
     }
     return false;
 }
 
 static bool take_lengths(struct str *type, struct foreign_column *column)
 {
-    uint64_t length = 0;
     for (size_t i = 0; i < column->child_count; i++)
         if (!take_lengths(type, &column->children[i]))
             return false;
-    if (column->type.kind == SCHEMA_STRING && !next_length(type, &length))
-        return false;
-    if (length > 0)
-        column->max_length = (uint32_t)u64_min(length, UINT32_MAX);
-    return true;
+    return column->type.kind != SCHEMA_STRING || next_length(type, column);
 }
 
 static status note_limits(struct parser *parser, struct foreign_column *column)
 {
     struct str type = json_text(column->metadata, FOREIGN_LENGTHS);
     struct str value = str_trim(json_text(column->metadata, "CURRENT_DEFAULT"));
-    uint64_t more = 0;
+    struct foreign_column more;
     column->has_default = value.size > 0 && !str_eq_nocase(value, STR("null"));
     parser->columns->has_defaults |= column->has_default;
     parser->columns->has_lengths |= type.size > 0;
@@ -301,6 +310,14 @@ const struct foreign_column *foreign_child_with_id(const struct foreign_column *
             return child;
     }
     return NULL;
+}
+
+size_t foreign_missing_blanks(const struct foreign_column *column, struct str value)
+{
+    size_t missing = column->is_padded ? column->max_length : 0;
+    for (size_t i = 0; i < value.size && missing > 0; i++)
+        missing -= (value.data[i] & 0xc0) != 0x80;
+    return missing;
 }
 
 bool foreign_is_lower_case(struct str name)

@@ -16,15 +16,19 @@ enum { FOREIGN_ID_MAX = 2147000000 };
 #define FOREIGN_MISSING_IDS "tarn.allowMissingFieldIds"
 
 #define FOREIGN_LENGTHS "__CHAR_VARCHAR_TYPE_STRING"
+/* After the name of a time's type, this ending sets `is_in_millis`. */
+#define FOREIGN_IN_MILLIS " in ms"
 
 struct foreign_column {
     struct str name, physical; /* "element", "key" and "value" in lists and maps */
     struct lake_type type;     /* Iceberg's */
     struct str spark_type;     /* of a leaf: "short" */
     bool is_nullable, is_partition;
-    int32_t given_id;            /* that column mapping gives it; 0: none */
-    uint32_t max_length;         /* of a char or varchar, in characters; 0: no limit */
-    bool has_default;            /* other than NULL, for rows that are written without a value */
+    int32_t given_id;    /* that column mapping gives it; 0: none */
+    uint32_t max_length; /* of a char or varchar, in characters; 0: no limit */
+    bool is_padded;      /* a char: Spark adds blanks up to `max_length` when it reads */
+    bool is_in_millis;   /* Hudi's readers take a time as milliseconds, whatever its file says. */
+    bool has_default;    /* other than NULL, for rows that are written without a value */
     const struct json *metadata; /* of a struct's field */
     struct foreign_column *children;
     size_t child_count;
@@ -38,11 +42,12 @@ struct foreign_columns {
     struct foreign_column root;
     bool is_mapped, is_mapped_by_id;
     bool allows_missing_ids;
-    bool will_be_rewritten; /* Only a compaction is going to read the files. */
-    bool is_hive_style;     /* of a Hudi or Hive table, whose files may have names in lower case */
-    bool has_variant;       /* It needs format version 3. */
+    bool will_be_rewritten;   /* Only a compaction is going to read the files. */
+    bool is_hive_style;       /* of a Hudi or Hive table, whose files spell names in any case */
+    bool is_read_by_position; /* by some of its readers, while others use the names */
+    bool has_variant;         /* It needs format version 3. */
     bool has_void; /* PyIceberg opens a file with such a column only in format version 3. */
-    bool has_lengths, has_defaults;
+    bool has_lengths, has_defaults, has_millis;
     int32_t last_given_id; /* by column mapping, also to columns that were dropped */
     const struct foreign_column **partitions; /* in the order of partitionColumns */
     size_t partition_count;
@@ -51,8 +56,8 @@ struct foreign_columns {
     struct str rule; /* a constraint that tarn cannot check, in words; empty: there is none */
 };
 
-/* `columns` is zero, except for the flags from `is_mapped` to `is_hive_style`. `schema` is Spark's
- * JSON, and `partitions` is an array of names or NULL. ILLEGAL_ARGUMENT, NOMEM. */
+/* `columns` is zero, except for the flags from `is_mapped` to `is_read_by_position`. `schema` is
+ * Spark's JSON, and `partitions` is an array of names or NULL. ILLEGAL_ARGUMENT, NOMEM. */
 status foreign_columns_parse(struct foreign_columns *columns, struct str schema,
                              const struct json *partitions, struct arena *arena, struct diag *diag);
 /* `hint` is where the child is likely to be. NULL: there is none. */
@@ -66,6 +71,8 @@ static inline bool foreign_is_void(const struct json *field)
     return str_is(json_text(field, "type"), "void");
 }
 bool foreign_is_lower_case(struct str name);
+/* How many blanks Spark appends to this value of the column. */
+size_t foreign_missing_blanks(const struct foreign_column *column, struct str value);
 /* The name of a leaf's type in Iceberg's schemas, as a JSON string. */
 void foreign_write_iceberg_type(struct lake_type type, struct buf *out);
 

@@ -7,6 +7,7 @@
  */
 #include "table/foreign/footers.h"
 
+#include "table/foreign/by_name.h"
 #include "table/foreign/calendar.h"
 #include "table/foreign/mapping.h"
 
@@ -17,6 +18,7 @@ struct check {
     struct parquet_column *leaves;
     bool has_ids;
     struct diag *diag;
+    struct arena *arena;
 };
 
 static status refuse(const struct check *check, const struct parquet_node *node, const char *why)
@@ -50,9 +52,9 @@ static status find_field(const struct check *check, const struct foreign_column 
                          const struct foreign_column **out)
 {
     const struct foreign_column *by_name = foreign_child_named(parent, node->name, at);
+    /* The name mapping learns the spellings in the files of Hive and Hudi. */
     bool is_exact =
-        by_name != NULL && (str_eq(by_name->physical, node->name) ||
-                            (check->columns->is_hive_style && foreign_is_lower_case(node->name)));
+        by_name != NULL && (check->columns->is_hive_style || str_eq(by_name->physical, node->name));
     int32_t mapped = is_exact ? by_name->id : foreign_mapped_id(parent->names, node->name);
     if (check->footer->is_new && by_name != NULL && !is_exact)
         mapped = 0; /* A former spelling is only for old files. */
@@ -74,6 +76,8 @@ static status find_field(const struct check *check, const struct foreign_column 
                       "would show NULL. Write with another client");
     if (*out == by_name)
         return OK;
+    if (check->columns->is_hive_style && check->has_ids)
+        return refuse(check, node, "has another field id in the table. Rewrite the file");
     if (by_name == NULL)
         return refuse(check, node,
                       "has another name in the table, so Delta's readers would show NULL. A "
@@ -118,10 +122,45 @@ static bool is_widening(const struct parquet_column *leaf, struct lake_type to)
            (to.kind == SCHEMA_TIMESTAMP && has_type(leaf, SCHEMA_DATE));
 }
 
+static bool lacks_blanks(const void *column, union parquet_value value)
+{
+    return foreign_missing_blanks(column, value.text) > 0;
+}
+
+/* Refuses values that the format's readers change while they read them. */
+static status check_values(const struct check *check, const struct foreign_column *column,
+                           const struct parquet_node *node)
+{
+    const struct foreign_footer *footer = check->footer;
+    const struct parquet_column *leaf = &check->leaves[node->first_column];
+    struct foreign_source source =
+        foreign_source_of(check->store, footer->location, footer->size_bytes);
+    const struct parquet_search search = {&footer->file, node, &source.base, lacks_blanks, column};
+    bool is_shifted = false, is_short = false;
+    /* https://github.com/apache/hudi/pull/14161 */
+    if (column->is_in_millis && leaf->logical == PARQUET_TIMESTAMP &&
+        leaf->units_per_second != 1000)
+        return refuse(check, node,
+                      "has milliseconds by the table's schema, and another unit by the file's. "
+                      "Rewrite the file with Hudi 1.1 or later");
+    TRY(foreign_has_shifted_dates(&footer->file, node, &source.base, check->store->allocator,
+                                  check->diag, &is_shifted));
+    if (is_shifted)
+        return refuse(check, node,
+                      "has old dates in Spark's legacy calendar, which other readers shift by "
+                      "days. Rewrite the file with the rebase mode CORRECTED");
+    if (check->columns->is_hive_style && column->is_padded && leaf->physical >= PARQUET_BYTE_ARRAY)
+        TRY(parquet_has_value(&search, check->store->allocator, check->diag, &is_short));
+    if (is_short)
+        return refuse(check, node,
+                      "is a CHAR with a shorter value, which Spark pads with blanks and Iceberg's "
+                      "readers do not. Change its type to STRING, or rewrite the file with Spark");
+    return OK;
+}
+
 static status check_leaf(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node)
 {
-    const struct parquet_file *file = &check->footer->file;
     struct parquet_column *leaf = &check->leaves[node->first_column];
     /* Some of Iceberg's readers take the digits of a decimal as they are, without an error. */
     bool has_other_type =
@@ -137,16 +176,7 @@ static status check_leaf(const struct check *check, const struct foreign_column 
                   "way, see docs/delta-columns.md"
                 : "has a type that Iceberg cannot read as the table's. If the column was "
                   "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT);
-    struct foreign_source source =
-        foreign_source_of(check->store, check->footer->location, check->footer->size_bytes);
-    bool is_shifted = false;
-    TRY(foreign_blame(foreign_has_shifted_dates(file, node, &source.base, check->store->allocator,
-                                                check->diag, &is_shifted),
-                      check->footer->location, check->diag));
-    if (is_shifted)
-        return refuse(check, node,
-                      "has old dates in Spark's legacy calendar, which other readers shift by "
-                      "days. Rewrite the file with the rebase mode CORRECTED");
+    TRY(foreign_blame(check_values(check, column, node), check->footer->location, check->diag));
     leaf->field_id = has_other_type ? -1 : column->id;
     return OK;
 }
@@ -201,6 +231,24 @@ static bool has_mapped_element(const struct parquet_node *list)
            (str_is(group, "list") && (str_is(name, "element") || str_is(name, "item")));
 }
 
+static status check_fields(const struct check *check, const struct foreign_column *column,
+                           const struct parquet_node *node)
+{
+    struct foreign_mismatch mismatch = {.why = NULL};
+    if (check->columns->is_hive_style)
+        TRY(foreign_match_fields(check->columns, column, node, check->arena, check->diag,
+                                 &mismatch));
+    if (mismatch.why != NULL)
+        return refuse(check, &(struct parquet_node){.name = mismatch.field}, mismatch.why);
+    for (size_t i = 0; i < node->child_count; i++) {
+        const struct foreign_column *child = NULL;
+        TRY(find_field(check, column, &node->children[i], i, &child));
+        if (child != NULL)
+            TRY(check_node(check, child, &node->children[i]));
+    }
+    return OK;
+}
+
 static status check_inner(const struct check *check, const struct foreign_column *column,
                           const struct parquet_node *node)
 {
@@ -232,15 +280,13 @@ static status check_node(const struct check *check, const struct foreign_column 
         TRY(check_inner(check, &column->children[0], &node->children[0].children[0]));
         return check_inner(check, &column->children[1], &node->children[0].children[1]);
     }
-    for (size_t i = 0; column->type.kind == SCHEMA_STRUCT && i < node->child_count; i++) {
-        const struct foreign_column *child = NULL;
-        TRY(find_field(check, column, &node->children[i], i, &child));
-        if (child != NULL)
-            TRY(check_node(check, child, &node->children[i]));
-    }
+    if (column->type.kind == SCHEMA_STRUCT)
+        TRY(check_fields(check, column, node));
     if (column->is_partition && check->columns->is_hive_style)
         return check_partition(check, column, node);
-    if (column->is_partition || node->is_repeated || column->type.kind == SCHEMA_VARIANT ||
+    /* The element of a list in two levels is repeated itself, and Hudi writes all lists so. */
+    if (column->is_partition || (node->is_repeated && !check->columns->is_hive_style) ||
+        column->type.kind == SCHEMA_VARIANT ||
         (column->type.kind == SCHEMA_STRUCT && node->kind == PARQUET_STRUCT))
         return OK;
     return node->kind == PARQUET_LEAF
@@ -276,7 +322,8 @@ status foreign_footer_read(struct foreign_store *store, const struct foreign_col
                           footer,
                           ARENA_ARRAY(arena, struct parquet_column, file->column_count + 1),
                           has_ids(&footer->root),
-                          diag};
+                          diag,
+                          arena};
     if (check.leaves == NULL)
         return NO_MEMORY(diag);
     for (size_t i = 0; i < file->column_count; i++) {

@@ -35,6 +35,22 @@ int32_t foreign_mapped_id(const struct json *names, struct str name)
     return (int32_t)json_i64_or(entry_named(names, name), "field-id", 0);
 }
 
+bool foreign_revives_a_name(const struct foreign_column *parent, const struct schema *before)
+{
+    const struct json *entry;
+    for (size_t i = 0; i < parent->child_count; i++) {
+        const struct foreign_column *column = &parent->children[i];
+        bool is_added = schema_field_by_id(before, column->id) == NULL;
+        for (struct json_iter iter = json_iter(parent->names);
+             is_added && json_next(&iter, NULL, &entry);)
+            if (str_eq_nocase(first_name(entry), column->physical))
+                return true;
+        if (foreign_revives_a_name(column, before))
+            return true;
+    }
+    return false;
+}
+
 /* Release 0.4 has given out a few ids beyond this range, and they stay. */
 enum { HIDDEN_LAST = FOREIGN_ID_MAX + FOREIGN_COLUMNS_MAX };
 
@@ -170,6 +186,8 @@ static void write_extra(const struct foreign_column *parent, struct str name, st
     size_t start = out->size;
     if (column == NULL && node->field_id >= 0)
         return;
+    if (column != NULL && node->field_id < 0 && !str_eq(name, column->physical))
+        alias = name;
     write_entry(out, 0, column != NULL ? column->physical : name);
     if (alias.size > 0)
         add_name(out, alias);

@@ -18,6 +18,8 @@ void foreign_write_mapping(const struct foreign_columns *columns,
                            const struct foreign_hidden *hidden, struct buf *out);
 /* The id that a list of a name mapping gives to a name; 0: none. */
 int32_t foreign_mapped_id(const struct json *names, struct str name);
+/* Whether a bound column that the schema `before` lacks has a name that older files may have. */
+bool foreign_revives_a_name(const struct foreign_column *parent, const struct schema *before);
 
 /* Writes the names that a file has beyond the table's columns, as a mapping without ids. */
 void foreign_write_extra_names(const struct foreign_column *root, const struct parquet_node *file,

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { MICROS = 1000000, NUMBER_BYTES_MAX = 400 };
+enum { MICROS = 1000000, NUMBER_BYTES_MAX = 400, BLANKS_MAX = 4096 };
 
 /* Java writes small decimals with an exponent, as "1E-7". */
 static bool parse_decimal(struct str text, struct lake_type type, lake_i128 *out)
@@ -104,7 +104,12 @@ status foreign_partition_read(const struct foreign_columns *columns, const struc
         if (json_is_null(value) || is_empty)
             continue;
         unsigned char *bytes = arena_alloc(arena, 16);
-        text = arena_copy(arena, text);
+        size_t blanks = columns->is_hive_style ? foreign_missing_blanks(column, text) : 0;
+        if (blanks > BLANKS_MAX)
+            return FAIL(diag, ILLEGAL_ARGUMENT, "the partition column %.*s is too long a CHAR",
+                        STR_ARG(str_cut(column->name, 100)));
+        text = blanks == 0 ? arena_copy(arena, text)
+                           : arena_printf(arena, "%.*s%*s", STR_ARG(text), (int)blanks, "");
         if (bytes == NULL || text.data == NULL)
             return NO_MEMORY(diag);
         if (text.size == 0 || !parse_value(column->type, text, bytes, &out[i]) ||

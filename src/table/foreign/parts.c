@@ -25,6 +25,7 @@ static void code_part(struct codec *codec, struct part *part)
     CODEC_NUMBER(codec, part->columns.allows_missing_ids);
     CODEC_NUMBER(codec, part->columns.will_be_rewritten);
     CODEC_NUMBER(codec, part->columns.is_hive_style);
+    CODEC_NUMBER(codec, part->columns.is_read_by_position);
     CODEC_NUMBER(codec, part->snapshot_id);
     codec_text(codec, &part->files);
     part->columns.is_mapped |= part->columns.is_mapped_by_id;

@@ -2,9 +2,14 @@
 /*
  * adopt.c - turns a Hive table into an Iceberg table with the same data files.
  *
- * A1  Engines differ in whether they read the folders below a partition. Such a table is refused.
+ * The table gets the rows that Spark reads with its default settings, or it is refused.
+ *
+ * A1  Spark skips the folders below a partition, and other engines read them. Such a table is
+ *     refused, because maintenance would delete the files that were left out.
  * A2  Hive has all names in lower case. Spark keeps its own schema in parameters, and its files
  *     have those names.
+ * A3  If a stream has a log in the folder, Spark reads only the files that it names, and takes
+ *     their partitions from their paths. It ignores the log of a partitioned table in Hive's form.
  */
 #include "table/hive/adopt.h"
 
@@ -13,12 +18,14 @@
 #include "table/delta/to_iceberg/follow.h"
 #include "table/foreign/snapshot.h"
 #include "table/hive/names.h"
+#include "table/hive/stream_log.h"
 #include "table/hive/types.h"
 #include "table/hudi/follow.h"
 
 #include <stdio.h>
 
 #define SPARK_PROVIDER "spark.sql.sources.provider"
+#define BY_POSITION "parquet.column.index.access"
 #define SPARK_SCHEMA "spark.sql.sources.schema"
 
 enum { TEXT_BYTES_MAX = 64 << 20, KEPT_BYTES = 1 << 16 };
@@ -64,12 +71,44 @@ status hive_check_parquet(struct hive_value storage, struct str name, struct dia
                 STR_ARG(str_cut(format, 150)));
 }
 
+/* Spark keeps a table's options with its serde, and ignores the case of their names. */
+static struct str option_of(struct hive_value table, const char *name)
+{
+    struct hive_value serde = hive_field(storage_of(table), STORAGE_SERDE, HIVE_STRUCT), value;
+
+    for (struct hive_iter iter = hive_iter(hive_field(serde, SERDE_PARAMETERS, HIVE_MAP));
+         hive_next(&iter, &value);)
+        if (str_eq_nocase(hive_as_text(iter.key), str_from(name)))
+            return hive_as_text(value);
+    return STR("");
+}
+
+static status check_options(struct hive_value table, struct diag *diag)
+{
+    static const struct {
+        const char *name, *value; /* NULL: any */
+    } refused[] = {{"pathGlobFilter"},
+                   {"modifiedBefore"},
+                   {"modifiedAfter"},
+                   {"datetimeRebaseMode", "LEGACY"},
+                   {"int96RebaseMode", "LEGACY"}};
+
+    for (size_t i = 0; i < COUNTOF(refused); i++) {
+        struct str value = option_of(table, refused[i].name);
+        if (refused[i].value == NULL ? value.size > 0
+                                     : str_eq_nocase(value, str_from(refused[i].value)))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "its option %s changes what Spark reads, and Iceberg has no such option",
+                        refused[i].name);
+    }
+    return OK;
+}
+
 static status check_table(struct hive_value table, struct diag *diag)
 {
     bool is_sparks = hive_parameter(table, SPARK_PROVIDER).size > 0;
 
-    if (property_is_true(hive_parameter(table, "parquet.column.index.access")))
-        return FAIL(diag, ILLEGAL_ARGUMENT, "its readers find columns by their position");
+    TRY(check_options(table, diag));
     if (is_sparks && hive_count(hive_field(table, TABLE_KEYS, HIVE_LIST)) > 0 &&
         !str_is(hive_parameter(table, "spark.sql.partitionProvider"), "catalog"))
         return FAIL(diag, ILLEGAL_ARGUMENT,
@@ -111,28 +150,56 @@ static status write_hive_schema(struct hive_value table, struct buf *out, struct
     return OK;
 }
 
-static status define(struct foreign_draft *draft, struct hive_value table)
+static bool is_same_column(const struct foreign_column *a, const struct foreign_column *b)
 {
-    struct buf sparks, hives, keys;
-    const struct json *a = NULL, *b = NULL, *partitions = NULL;
-    struct hive_value key;
-    bool is_new = false;
+    bool is_same = str_eq_nocase(a->name, b->name) && a->type.kind == b->type.kind &&
+                   a->type.precision == b->type.precision && a->type.scale == b->type.scale &&
+                   foreign_missing_blanks(a, STR("")) == foreign_missing_blanks(b, STR("")) &&
+                   a->child_count == b->child_count;
+
+    for (size_t i = 0; is_same && i < a->child_count; i++)
+        is_same = is_same_column(&a->children[i], &b->children[i]);
+    return is_same;
+}
+
+/* Spark gives up its own schema if another engine has changed the columns since (A2). */
+static status choose_schema(struct foreign_draft *draft, struct hive_value table, struct str *out)
+{
+    struct foreign_columns a = {.is_hive_style = true}, b = a;
+    struct buf sparks, hives;
 
     buf_init(&sparks, draft->arena, TEXT_BYTES_MAX);
-    keys = hives = sparks;
+    buf_init(&hives, draft->arena, TEXT_BYTES_MAX);
     write_spark_schema(table, &sparks);
-    if (sparks.size > 0)
-        TRY(json_parse_buf(&sparks, draft->diag, &a));
-    if (a == NULL || !has_provider(table, "parquet")) {
-        TRY(write_hive_schema(table, &hives, draft->diag));
-        TRY(json_parse_buf(&hives, draft->diag, &b));
+    TRY(buf_finish(&sparks, "the schema of a table", draft->diag));
+    *out = buf_view(&sparks);
+    if (sparks.size > 0 && (has_provider(table, "parquet") ||
+                            property_is_true(option_of(table, "respectSparkSchema"))))
+        return OK;
+    TRY(write_hive_schema(table, &hives, draft->diag));
+    TRY(buf_finish(&hives, "the schema of a table", draft->diag));
+    if (sparks.size > 0) {
+        TRY(foreign_columns_parse(&a, buf_view(&sparks), NULL, draft->arena, draft->diag));
+        TRY(foreign_columns_parse(&b, buf_view(&hives), NULL, draft->arena, draft->diag));
     }
-    /* Another engine may have changed the columns since Spark did. */
-    bool is_current =
-        b == NULL || json_size(json_get(a, "fields")) == json_size(json_get(b, "fields"));
-    for (size_t i = 0; is_current && i < json_size(json_get(b, "fields")); i++)
-        is_current = str_eq_nocase(json_text(json_at(json_get(a, "fields"), i), "name"),
-                                   json_text(json_at(json_get(b, "fields"), i), "name"));
+    if (sparks.size == 0 || !is_same_column(&a.root, &b.root))
+        *out = buf_view(&hives);
+    return OK;
+}
+
+static status define(struct foreign_draft *draft, struct hive_value table)
+{
+    struct foreign_definition definition = {.columns.is_hive_style = true};
+    const struct json *partitions = NULL;
+    struct hive_value key;
+    struct str schema;
+    struct buf keys;
+    bool is_new = false;
+
+    definition.columns.is_read_by_position = property_is_true(hive_parameter(table, BY_POSITION)) ||
+                                             property_is_true(option_of(table, BY_POSITION));
+    TRY(choose_schema(draft, table, &schema));
+    buf_init(&keys, draft->arena, TEXT_BYTES_MAX);
     buf_byte(&keys, '[');
     for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_KEYS, HIVE_LIST));
          hive_next(&iter, &key);) {
@@ -141,8 +208,10 @@ static status define(struct foreign_draft *draft, struct hive_value table)
     }
     buf_byte(&keys, ']');
     TRY(json_parse_buf(&keys, draft->diag, &partitions));
-    return foreign_draft_define_by_name(draft, buf_view(is_current ? &sparks : &hives), partitions,
-                                        &is_new);
+    TRY(foreign_columns_parse(&definition.columns, schema, partitions, draft->arena, draft->diag));
+    if (definition.columns.has_lengths && definition.columns.rule.size > 0)
+        return FAIL(draft->diag, ILLEGAL_ARGUMENT, "%.*s", STR_ARG(definition.columns.rule));
+    return foreign_draft_define(draft, &definition, &is_new);
 }
 
 /* --- files --- */
@@ -153,14 +222,24 @@ struct listing {
     struct id_set folders;
     struct str folder; /* below the table's, with a slash at its end */
     const struct json *values;
+    bool is_recursive, has_log;
+    struct id_set logged; /* the files of a stream (A3) */
+    size_t file_count;
 };
+
+/* Hadoop's shell gives a file the last ending until it has copied all of it. */
+static bool is_hidden(struct str name)
+{
+    return str_starts(name, STR(".")) || (str_starts(name, STR("_")) && str_find(name, '=') < 0) ||
+           str_ends(name, STR("._COPYING_"));
+}
 
 static status take_file(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct listing *listing = context;
 
     for (struct str rest = entry->name, part; rest.size > 0 && str_split(&rest, '/', &part);)
-        if (str_starts(part, STR(".")) || str_starts(part, STR("_")))
+        if (is_hidden(part))
             return OK;
     if (entry->bytes == 0)
         return OK;
@@ -168,11 +247,15 @@ static status take_file(void *context, const struct foreign_entry *entry, struct
         arena_printf(&listing->scratch, "%.*s%.*s", STR_ARG(listing->folder), STR_ARG(entry->name));
     if (key.data == NULL)
         return NO_MEMORY(diag);
+    if (listing->has_log && id_set_find(&listing->logged, foreign_key_id(key)) == NULL)
+        return OK;
     /* Engines disagree on whether to read the folders below a partition (A1). */
-    if (str_find(entry->name, '/') >= 0)
+    if (str_find(entry->name, '/') >= 0 && !listing->is_recursive)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "the file %.*s lies in a further folder, which only some engines read",
+                    "the file %.*s lies in a further folder, which only some engines read. Move it "
+                    "up, or see docs/hive-adoption.md",
                     STR_ARG(str_cut(key, 300)));
+    listing->file_count++;
     return foreign_snapshot_add(
         &listing->snapshot, &(struct foreign_file){key, (int64_t)entry->bytes, listing->values});
 }
@@ -212,6 +295,12 @@ static status add_partition(struct listing *listing, const struct hive_adopted_p
             return FAIL(draft->diag, ILLEGAL_ARGUMENT,
                         "the partition %.*s has no folder of its own inside the table's: %.*s",
                         STR_ARG(str_cut(partition->name, 150)), STR_ARG(str_cut(location, 200)));
+        if (listing->has_log && !str_eq_nocase(folder, partition->name))
+            return FAIL(
+                draft->diag, ILLEGAL_ARGUMENT,
+                "the folder of the partition %.*s has another name, and with " HIVE_STREAM_LOG
+                " Spark takes the values from that name",
+                STR_ARG(str_cut(partition->name, 150)));
         folder = arena_printf(&listing->scratch, "%.*s/", STR_ARG(folder));
     }
     if ((listing->folder = folder).data == NULL)
@@ -220,20 +309,34 @@ static status add_partition(struct listing *listing, const struct hive_adopted_p
     return draft->store->list(draft->store, location, take_file, listing, draft->diag);
 }
 
-static status add_files(struct foreign_draft *draft,
+static status add_files(struct foreign_draft *draft, struct hive_value table,
                         const struct hive_adopted_partition *partitions, size_t count)
 {
-    struct listing listing = {.folders.allocator = draft->store->allocator};
+    bool is_partitioned = draft->columns.partition_count > 0;
+    struct listing listing = {.folders.allocator = draft->store->allocator,
+                              .logged.allocator = draft->store->allocator,
+                              .is_recursive =
+                                  !is_partitioned &&
+                                  property_is_true(option_of(table, "recursiveFileLookup"))};
     status result = OK;
 
     arena_init(&listing.scratch, draft->store->allocator, FOREIGN_ARENA_BYTES_MAX);
     TRY_OUT(result, foreign_snapshot_init(&listing.snapshot, draft));
+    if (!is_partitioned || has_provider(table, "parquet"))
+        TRY_OUT(result,
+                hive_stream_log_read(draft->store, &listing.logged, draft->diag, &listing.has_log));
     for (size_t i = 0; i < count; i++)
         TRY_OUT(result, add_partition(&listing, &partitions[i]));
+    if (listing.file_count < listing.logged.count)
+        TRY_OUT(result, FAIL(draft->diag, ILLEGAL_ARGUMENT,
+                             "the table lacks %zu of the files that " HIVE_STREAM_LOG
+                             " names. If they lie in new partitions, run MSCK REPAIR TABLE first",
+                             listing.logged.count - listing.file_count));
     TRY_OUT(result, foreign_snapshot_flush(&listing.snapshot));
     TRY_OUT(result, foreign_snapshot_finish(&listing.snapshot, "append"));
 out:
     foreign_snapshot_deinit(&listing.snapshot);
+    id_set_deinit(&listing.logged);
     id_set_deinit(&listing.folders);
     arena_deinit(&listing.scratch);
     return result;
@@ -246,7 +349,7 @@ static void write_properties(struct hive_value table, struct buf *out)
                                          "presto_",       "trino_",         "delta",
                                          "hudi",          "write.",         "schema.",
                                          "gc.",           "last_modified_", "bucketing_version",
-                                         "transactional", FOREIGN_ADOPTED};
+                                         "transactional", BY_POSITION,      FOREIGN_ADOPTED};
     struct hive_value value;
 
     foreign_write_property(out, STR(FOREIGN_ADOPTED), STR("hive"));
@@ -281,8 +384,8 @@ static status import(struct foreign_store *store, const void *entry, struct aren
     TRY(check_table(table, diag));
     TRY(foreign_draft_create(&draft, STR(""), 2));
     TRY(define(&draft, table));
-    TRY(draft.columns.partition_count > 0 ? add_files(&draft, partitions, count)
-                                          : add_files(&draft, &whole, 1));
+    TRY(draft.columns.partition_count > 0 ? add_files(&draft, table, partitions, count)
+                                          : add_files(&draft, table, &whole, 1));
     buf_init(&properties, arena, TEXT_BYTES_MAX);
     write_properties(table, &properties);
     return foreign_draft_write_metadata(&draft, &properties, out_location);

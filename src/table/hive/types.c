@@ -22,7 +22,7 @@ static const struct {
              {"double", "double", "double"},
              {"string", "string", "string"},
              {"varchar", "string"},
-             {"char"}, /* engines differ in whether its files have the blanks at the end */
+             {"char"},
              {"binary", "binary", "binary"},
              {"binary", NULL, "fixed"},
              {"date", "date", "date"},
@@ -223,6 +223,8 @@ static bool convert(struct str *rest, unsigned depth, struct buf *out)
     if (str_eq_nocase(word, STR("decimal")))
         buf_printf(out, "\"decimal(%llu,%llu)\"", (unsigned long long)precision,
                    (unsigned long long)scale);
+    else if (str_eq_nocase(word, STR("char")))
+        buf_printf(out, "\"char(%llu)\"", (unsigned long long)precision);
     else if (type < COUNTOF(types) && types[type].spark != NULL)
         buf_printf(out, "\"%s\"", types[type].spark);
     else

@@ -239,3 +239,24 @@ void parquet_cells_close(struct parquet_cells *cells)
         arena_deinit(&cells->page);
     cells->leaf = NULL;
 }
+
+status parquet_has_value(const struct parquet_search *search, struct allocator *allocator,
+                         struct diag *diag, bool *out)
+{
+    status result = OK;
+    *out = false;
+    for (size_t i = 0; is_ok(result) && !*out && i < search->file->row_group_count; i++) {
+        struct parquet_cells cells;
+        struct arena arena;
+        arena_init(&arena, allocator, 2 * (size_t)PARQUET_CHUNK_BYTES_MAX);
+        result =
+            parquet_cells_open(search->file, i, search->leaf, search->source, &arena, diag, &cells);
+        for (; is_ok(result) && !*out && !cells.is_at_end;
+             result = parquet_cells_next(&cells, diag))
+            *out = cells.definition == search->leaf->definition &&
+                   search->test(search->context, cells.value);
+        parquet_cells_close(&cells);
+        arena_deinit(&arena);
+    }
+    return result;
+}

@@ -52,3 +52,14 @@ status parquet_cells_open(const struct parquet_file *file, size_t row_group,
 status parquet_cells_next(struct parquet_cells *cells, struct diag *diag);
 /* Zeros may be closed, too. */
 void parquet_cells_close(struct parquet_cells *cells);
+
+/* Looks through all row groups for a value of the leaf that passes the test. Nulls are skipped. */
+struct parquet_search {
+    const struct parquet_file *file;
+    const struct parquet_node *leaf;
+    struct parquet_source *source;
+    bool (*test)(const void *context, union parquet_value value);
+    const void *context;
+};
+status parquet_has_value(const struct parquet_search *search, struct allocator *allocator,
+                         struct diag *diag, bool *out);
