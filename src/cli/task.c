@@ -313,7 +313,7 @@ int table_task_run(struct cli *cli, const struct table_task *task, const struct 
     if (exit_code != CLI_OK)
         return exit_code;
     *out = json_get(reply.json, "result");
-    if (cli->format != CLI_TABLE)
+    if (cli->format != CLI_TABLE && !task->is_quiet)
         print_json_value(cli, *out);
     return CLI_OK;
 }

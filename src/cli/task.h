@@ -19,6 +19,7 @@ struct table_task {
     const char *kind; /* a name in state/jobs/kinds.def */
     /* Members of the input beside the table's name and "dry-run"; may be NULL. */
     status (*write)(struct cli *cli, struct json_writer *w, struct diag *diag);
+    bool is_quiet; /* Its result is not printed. */
 };
 /* Makes a task for the table that the first argument names, else for the namespace of --in or the
  * warehouse, and waits for it. A task that goes below the table's policy needs a confirmation, or

@@ -6,6 +6,7 @@
  * follows Hudi. A Hive table is registered as an Iceberg table under its own name.
  */
 #include "cli/args.h"
+#include "cli/import/import.h"
 #include "cli/long_request.h"
 #include "cli/task.h"
 #include "cli/verb.h"
@@ -50,8 +51,22 @@ static int set_writers(struct client *client, const struct name *name, const cha
     return client->cli->dry_run ? verb_look(client, name, "tables") : commit(client, name, body);
 }
 
+/* Hudi's partition values come from its files, so they need no zone. */
+static void warn(struct cli *cli, const struct json *metadata)
+{
+    struct str warning = import_warning(cli->arena, metadata);
+
+    if (warning.size == 0 ||
+        str_is(json_text(json_get(metadata, "properties"), FOREIGN_ADOPTED), "hudi"))
+        return;
+    fputs("warning: ", cli->err);
+    print_safe(cli->err, warning);
+    fputc('\n', cli->err);
+}
+
 /* A name that no Hive table has is no failure here. */
-static int replace_hive_table(struct client *client, const struct name *name, bool *out_exists)
+static int replace_hive_table(struct client *client, const struct name *name,
+                              bool *out_is_rehearsed)
 {
     struct cli *cli = client->cli;
     struct str path = arena_printf(cli->arena, "%.*s/register",
@@ -60,16 +75,18 @@ static int replace_hive_table(struct client *client, const struct name *name, bo
     struct buf body;
 
     buf_init(&body, cli->arena, SIZE_MAX);
-    buf_printf(&body, "{\"metadata-location\":\"" HIVE_ADOPTED_FILE "\",\"overwrite\":%s,\"name\":",
-               cli->dry_run ? "false" : "true");
+    buf_printf(&body, "{\"metadata-location\":\"%s\",\"overwrite\":true,\"name\":",
+               cli->dry_run ? HIVE_DRY_RUN_FILE : HIVE_ADOPTED_FILE);
     json_write_string(&body, name->levels[name->count - 1]);
     buf_byte(&body, '}');
     int exit_code = client_call(client, "POST", path, buf_view(&body), &reply);
-    /* Without "overwrite" the server only says that the name is taken. */
-    *out_exists = exit_code == CLI_OK && cli->dry_run && reply.status_code == 409;
-    if (exit_code != CLI_OK || *out_exists || reply.status_code == 200 || reply.status_code == 404)
+    if (exit_code != CLI_OK || reply.status_code == 404)
         return exit_code;
-    return verb_refused(client, "POST", path, &reply, name, NULL);
+    if (reply.status_code != 200)
+        return verb_refused(client, "POST", path, &reply, name, NULL);
+    warn(cli, json_get(reply.json, "metadata"));
+    *out_is_rehearsed = cli->dry_run;
+    return CLI_OK;
 }
 
 static int adopt(struct client *client, const struct name *name, bool *out_follows_hudi)
@@ -99,7 +116,7 @@ static int adopt(struct client *client, const struct name *name, bool *out_follo
 
 int cli_table_adopt(struct cli *cli)
 {
-    static const struct table_task of_hudi = {CATALOG_HUDI_ADOPT, NULL};
+    const struct table_task of_hudi = {CATALOG_HUDI_ADOPT, .is_quiet = cli->dry_run};
     const struct json *made = NULL;
     struct client client;
     struct name name;
@@ -113,9 +130,9 @@ int cli_table_adopt(struct cli *cli)
     exit_code = adopt(&client, &name, &follows_hudi);
     long_request_end(progress);
     client_close(&client);
-    if (exit_code == CLI_OK && follows_hudi && !cli->dry_run)
+    if (exit_code == CLI_OK && follows_hudi)
         exit_code = table_task_run(cli, &of_hudi, &made);
-    if (exit_code != CLI_OK || (made != NULL && cli->format != CLI_TABLE))
+    if (exit_code != CLI_OK || (made != NULL && cli->format != CLI_TABLE && !cli->dry_run))
         return exit_code;
     return print_done(cli, "adopted table", cli->args->words[0]);
 }

@@ -9,7 +9,7 @@
 #include "table/delta/vector.h"
 #include "table/foreign/parts.h"
 
-enum { CHECK_EVERY_FILES = 64, PART_BYTES_MAX = 1 << 30 };
+enum { CHECK_EVERY_FILES = 64, PART_BYTES_MAX = 1 << 30, METADATA_BYTES_MAX = 128 << 20 };
 
 struct job {
     struct offload_work *work;
@@ -85,28 +85,38 @@ static status run(struct offload_work *work, status (*act)(struct job *job))
     TRY_OUT(result, foreign_table_files_open(&job.files, work->env, job.plan.location, work->diag));
     job.store = &all->base;
     job.store->progress = progress;
-    job.store->helpers = work->helpers;
+    job.store->is_dry_run = job.plan.is_dry_run;
+    job.store->helpers = job.plan.is_dry_run ? NULL : work->helpers;
     TRY_OUT(result, act(&job));
     /* The work may have taken a read that was stopped for a missing file. */
     TRY_OUT(result, work->host->go_on(work, 0, work->diag));
     TRY_OUT(result, work->host->confirm(work, work->diag)); /* else its files would be orphans */
-    if (all->count > 0)
+    if (all->count > 0 && !job.plan.is_dry_run)
         TRY_OUT(result,
                 TEXT_COPY(work->arena, work->written, all->names[all->count - 1], work->diag));
     foreign_code_result(&work->result, &job.result);
 out:
     if (!is_ok(result))
         keep_fixed_names(&job);
-    return foreign_files_close(all, result, work->diag);
+    if (!job.plan.is_dry_run)
+        return foreign_files_close(all, result, work->diag);
+    /* Cancelled work loses its files. */
+    (void)is_ok(foreign_files_close(all, (status){STATUS_CANCELLED}, NULL));
+    return result;
 }
 
 /* --- importing --- */
 
 static status import(struct job *job)
 {
+    struct lake_reader *reader = &job->store->reader;
     job->store->will_rewrite = job->plan.will_rewrite;
-    return job->format->import(job->store, job->format == &hive_format ? &job->plan.hive : NULL,
-                               job->work->arena, job->work->diag, &job->result.metadata_location);
+    TRY(job->format->import(job->store, job->format == &hive_format ? &job->plan.hive : NULL,
+                            job->work->arena, job->work->diag, &job->result.metadata_location));
+    if (!job->plan.is_dry_run)
+        return OK;
+    return reader->read(reader, job->result.metadata_location, METADATA_BYTES_MAX, job->work->arena,
+                        job->work->diag, &job->result.metadata);
 }
 
 status offload_import_table(struct offload_work *work)

@@ -16,6 +16,7 @@ struct foreign_plan {
     struct hive_adoption hive;    /* to import */
     struct str metadata;          /* to follow, or to switch */
     bool will_rewrite;            /* see struct foreign_store */
+    bool is_dry_run;              /* the same */
     bool adopts;                  /* after following */
     struct delta_request request; /* to switch; without `table` */
     struct str part;              /* the file of an import's part */
@@ -24,6 +25,7 @@ void foreign_code_plan(struct codec *codec, struct foreign_plan *plan);
 
 struct foreign_result {
     struct str metadata_location;
+    struct str metadata; /* the text of that file, which a dry run does not keep */
     struct format_step step;
     struct delta_prepared prepared;
     struct delta_tidied tidied;

@@ -77,6 +77,7 @@ void foreign_code_plan(struct codec *codec, struct foreign_plan *plan)
     codec_text(codec, &plan->metadata);
     CODEC_NUMBER(codec, plan->adopts);
     CODEC_NUMBER(codec, plan->will_rewrite);
+    CODEC_NUMBER(codec, plan->is_dry_run);
     code_request(codec, &plan->request);
     codec_text(codec, &plan->part);
 }
@@ -84,6 +85,7 @@ void foreign_code_plan(struct codec *codec, struct foreign_plan *plan)
 void foreign_code_result(struct codec *codec, struct foreign_result *result)
 {
     codec_text(codec, &result->metadata_location);
+    codec_text(codec, &result->metadata);
     codec_text(codec, &result->step.body);
     codec_text(codec, &result->step.result);
     CODEC_NUMBER(codec, result->step.has_more);

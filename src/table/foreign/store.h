@@ -61,6 +61,7 @@ struct foreign_store {
                        const void *context, bool *out_result);
     struct foreign_helpers *helpers; /* for an import (parts.h); may be NULL */
     bool will_rewrite; /* An import also takes files that only a compaction can read. */
+    bool is_dry_run;   /* Its new files will be removed, and no writer may be shut out. */
     struct allocator *allocator;
     struct prng prng;
     int64_t now_ms;

@@ -237,7 +237,7 @@ status hudi_fence(struct foreign_store *store, struct arena *arena, struct diag 
                   struct hudi_timeline *timeline)
 {
     TRY(check_quiet(timeline, diag));
-    if (timeline->fence.size > 0)
+    if (timeline->fence.size > 0 || store->is_dry_run)
         return OK;
     TRY(foreign_put(
         store,

@@ -73,12 +73,12 @@ static status read_table(struct adoption *self, struct api_call *call, struct ca
     return buf_finish(&self->entry.partitions, "the partitions of a table", context->diag);
 }
 
-status call__adopt_hive(struct api_call *call)
+static status import(struct api_call *call, bool is_dry_run)
 {
     struct catalog_hive *hive = ARENA_NEW(call->exchange->arena, struct catalog_hive);
     struct arena arena;
     struct adoption self = {{.arena = &arena, .diag = &call->diag},
-                            {&hive_format, .entry = &self.entry}};
+                            {&hive_format, .entry = &self.entry, is_dry_run}};
     struct kv_snapshot *snapshot;
 
     if (hive == NULL)
@@ -95,4 +95,37 @@ status call__adopt_hive(struct api_call *call)
     arena_deinit(&arena);
     call->request.hive = is_ok(result) ? hive : NULL;
     return result;
+}
+
+status call__adopt_hive(struct api_call *call)
+{
+    return import(call, false);
+}
+
+/* The catalog judges the new table in a batch that is thrown away. */
+static status evaluate_aside(struct api_call *call, struct kv_snapshot *snapshot)
+{
+    struct catalog_context context = {.arena = call->exchange->arena,
+                                      .prng = &call->prng,
+                                      .stamp = snapshot->meta.stamp,
+                                      .options = call->api->options,
+                                      .diag = &call->diag};
+    struct catalog_response unused = {0};
+
+    TRY(kv_batch_create(context.arena, &snapshot->reader, context.diag, &context.batch));
+    return catalog_mutate(&context, &call->request, &unused);
+}
+
+status call__rehearse_adoption(struct api_call *call)
+{
+    struct kv_snapshot *snapshot;
+
+    TRY(import(call, true));
+    TRY(node_read(call->api->node, &call->diag, &snapshot));
+    status result = evaluate_aside(call, snapshot);
+    kv_snapshot_close(snapshot);
+    TRY(result);
+    call->response = (struct catalog_response){.http = 200, .body = CATALOG_BODY_JSON};
+    return TEXT_PRINTF(call->exchange->arena, call->response.json, &call->diag,
+                       "{\"metadata\":%.*s}", STR_ARG(call->request.metadata_file));
 }

@@ -154,10 +154,13 @@ struct call_import {
     const struct format_ops *format;
     struct str folder;
     const struct hive_adoption *entry; /* NULL: the format has a log */
+    bool is_dry_run; /* The file is not kept, and call->request.metadata_file gets its text. */
 };
 status call__import(struct api_call *call, const struct call_import *import);
 /* adopt.c: the same for the Hive table whose name the request registers. */
 status call__adopt_hive(struct api_call *call);
+/* adopt.c: the dry run of that request, up to its response. It changes nothing. */
+status call__rehearse_adoption(struct api_call *call);
 /* table_folder.c: makes the folder of a new table. */
 void call__make_folder(struct api_call *call);
 /* verify.c: NOT_FOUND: the metadata file of the loaded object does not exist. */

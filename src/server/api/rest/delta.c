@@ -189,11 +189,15 @@ static status name_metadata(struct work *work)
     else
         plan.log_folder = str_from(work->import->format->log_folder);
     plan.will_rewrite = json_bool_or(call->request.body, "will-rewrite", false);
+    plan.is_dry_run = work->import->is_dry_run;
     work->table = call->request.ident;
     work->table.name = json_text(call->request.body, "name");
     work->order.kind = JOBS_KIND_IMPORT;
     work->order.table = &work->table;
     TRY(foreign_run(call->api->offload, &work->order, plan, &work->arena, &work->diag, &made));
+    if (plan.is_dry_run)
+        TRY(TEXT_COPY(call->exchange->arena, call->request.metadata_file, made.metadata,
+                      &work->diag));
     buf_init(&body, call->exchange->arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);

@@ -299,6 +299,12 @@ static void start_read(struct api_call *call)
 
 /* --- writes: evaluated on the leader's core thread --- */
 
+static bool is_dry_adoption(const struct api_call *call)
+{
+    return call->request.op == CATALOG_TABLE_REGISTER && call->door == NULL &&
+           str_is(json_text(call->sent, "metadata-location"), HIVE_DRY_RUN_FILE);
+}
+
 /* Imports do, and so do the commits that turn a Delta log on, adopt it, release it or map its
  * columns. */
 static bool may_read_all_files(const struct api_call *call)
@@ -314,7 +320,7 @@ static bool may_read_all_files(const struct api_call *call)
     }
     struct str location = json_text(call->sent, "metadata-location");
     return call->request.op == CATALOG_TABLE_REGISTER &&
-           (str_is(location, HIVE_ADOPTED_FILE) ||
+           (str_is(location, HIVE_ADOPTED_FILE) || is_dry_adoption(call) ||
             followed_format_detect(location, &location) != NULL);
 }
 
@@ -565,6 +571,8 @@ static void register_if_allowed(struct http_exchange *exchange)
     call->snapshot = NULL;
     if (call->lacks_file)
         call__submit_write(call);
+    else if (is_dry_adoption(call))
+        run_on_pool(call, wait_for_files(call), call__rehearse_adoption, answer_later);
     else
         run_on_pool(call, wait_for_files(call), call__read_metadata_file, write_after_reading);
 }

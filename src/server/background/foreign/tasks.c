@@ -34,7 +34,8 @@ static status prepare(struct catalog_work *work, struct catalog_context *context
 
     TRY(ALLOCATE(work->arena, work->foreign, 1, context->diag));
     work->foreign->work = work;
-    if (property_flag(work->input, "dry-run", false))
+    work->foreign->plan.is_dry_run = property_flag(work->input, "dry-run", false);
+    if (work->foreign->plan.is_dry_run && !str_is(work->task->work.kind, CATALOG_HUDI_ADOPT))
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "this task has no dry run");
     (void)json_as_str(json_get(work->input, "warehouse"), &work->warehouse);
     TRY(catalog_ident_read(work->input, "table", "the task", work->arena, context->diag,
@@ -114,7 +115,7 @@ static status step_change(struct catalog_work *work, struct catalog_context *con
 {
     const struct format_step *step = &work->foreign->made.step;
 
-    if (step->body.size > 0)
+    if (step->body.size > 0 && !work->foreign->plan.is_dry_run)
         TRY(commit(work, context));
     if (step->body.size > 0 && step->has_more)
         TRY(jobs_again(jobs, work->task->id, work->task->fence));
