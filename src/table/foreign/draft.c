@@ -133,29 +133,39 @@ status foreign_draft_learn(struct foreign_draft *draft, const struct json *names
 
 /* --- the partition spec --- */
 
-static int32_t partition_field_id(struct table *table, int32_t source)
+/* A column may have been renamed since its spec was made. */
+static bool is_field(const struct spec_field *field, const struct foreign_spec_field *wanted)
+{
+    return field->source_id == wanted->source_id && str_is(field->transform, wanted->transform);
+}
+
+static int32_t partition_field_id(struct table *table, const struct foreign_spec_field *wanted)
 {
     for (size_t i = 0; i < table->spec_count; i++) {
         for (size_t k = 0; k < table->specs[i].field_count; k++) {
             const struct spec_field *field = &table->specs[i].fields[k];
-            if (field->source_id == source && str_is(field->transform, "identity"))
+            if (is_field(field, wanted))
                 return field->field_id;
         }
     }
     return ++table->last_partition_id;
 }
 
-/* A column may have been renamed since its spec was made. */
-static bool is_spec_of(const struct spec *spec, const struct foreign_columns *columns)
+static const struct spec *find_spec(const struct table *table,
+                                    const struct foreign_spec_field *fields, size_t count)
 {
-    bool is_same = spec->field_count == columns->partition_count;
-    for (size_t i = 0; is_same && i < spec->field_count; i++)
-        is_same = spec->fields[i].source_id == columns->partitions[i]->id &&
-                  str_is(spec->fields[i].transform, "identity");
-    return is_same;
+    for (size_t i = table->spec_count; i-- > 0;) {
+        bool is_same = table->specs[i].field_count == count;
+        for (size_t k = 0; is_same && k < count; k++)
+            is_same = is_field(&table->specs[i].fields[k], &fields[k]);
+        if (is_same)
+            return &table->specs[i];
+    }
+    return NULL;
 }
 
-static status add_spec(struct foreign_draft *draft, struct buf *updates)
+static status add_spec(struct foreign_draft *draft, const struct foreign_spec_field *fields,
+                       size_t count, struct buf *updates, const struct spec **out)
 {
     struct table *table = &draft->table;
     struct spec *specs = ARENA_ARRAY(draft->arena, struct spec, table->spec_count + 1), *spec;
@@ -169,12 +179,11 @@ static status add_spec(struct foreign_draft *draft, struct buf *updates)
         id = i64_max(id, (int64_t)specs[i].id + 1);
     }
     buf_printf(&text, "{\"spec-id\":%lld,\"fields\":[", (long long)id);
-    for (size_t i = 0; i < draft->columns.partition_count; i++) {
-        const struct foreign_column *column = draft->columns.partitions[i];
-        buf_printf(&text,
-                   "%s{\"source-id\":%d,\"field-id\":%d,\"transform\":\"identity\",\"name\":",
-                   i > 0 ? "," : "", column->id, partition_field_id(table, column->id));
-        json_write_string(&text, column->name);
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(&text, "%s{\"source-id\":%d,\"field-id\":%d,\"transform\":\"%s\",\"name\":",
+                   i > 0 ? "," : "", fields[i].source_id, partition_field_id(table, &fields[i]),
+                   fields[i].transform);
+        json_write_string(&text, fields[i].name);
         buf_byte(&text, '}');
     }
     buf_str(&text, STR("]}"));
@@ -182,27 +191,47 @@ static status add_spec(struct foreign_draft *draft, struct buf *updates)
     TRY(spec_parse(draft->arena, json, draft->diag, &spec));
     buf_printf(updates, ",{\"action\":\"add-spec\",\"spec\":%.*s}", STR_ARG(buf_view(&text)));
     specs[table->spec_count] = *spec;
-    draft->spec = &specs[table->spec_count++];
+    *out = &specs[table->spec_count++];
     table->specs = specs;
     return OK;
+}
+
+static void set_default_spec(struct foreign_draft *draft, const struct spec *spec)
+{
+    buf_printf(&draft->updates, ",{\"action\":\"set-default-spec\",\"spec-id\":%d}", spec->id);
+    draft->table.spec = spec;
 }
 
 /* The format's writers do not know Iceberg's hidden partitions. A file with rows of several
  * such partitions joins a spec without them, which does not become the default. */
 static status define_spec(struct foreign_draft *draft, bool is_partitioned_anew)
 {
-    struct table *table = &draft->table;
-    draft->spec = NULL;
-    for (size_t i = 0; i < table->spec_count; i++)
-        if (is_spec_of(&table->specs[i], &draft->columns))
-            draft->spec = &table->specs[i];
+    size_t count = draft->columns.partition_count;
+    struct foreign_spec_field *fields = NULL;
+    TRY(ALLOCATE(draft->arena, fields, count + 1, draft->diag));
+    for (size_t i = 0; i < count; i++) {
+        const struct foreign_column *column = draft->columns.partitions[i];
+        fields[i] = (struct foreign_spec_field){column->id, "identity", column->name};
+    }
+    draft->spec = find_spec(&draft->table, fields, count);
     if (draft->spec == NULL)
-        TRY(add_spec(draft, is_partitioned_anew ? &draft->updates : &draft->own_updates));
-    if (!is_partitioned_anew)
+        TRY(add_spec(draft, fields, count,
+                     is_partitioned_anew ? &draft->updates : &draft->own_updates, &draft->spec));
+    if (is_partitioned_anew)
+        set_default_spec(draft, draft->spec);
+    return OK;
+}
+
+status foreign_draft_partition(struct foreign_draft *draft, const struct foreign_spec_field *fields,
+                               size_t count, bool *out_is_new)
+{
+    const struct spec *spec = find_spec(&draft->table, fields, count);
+    if (spec == NULL)
+        TRY(add_spec(draft, fields, count, &draft->updates, &spec));
+    if (spec->id == draft->table.spec->id)
         return OK;
-    buf_printf(&draft->updates, ",{\"action\":\"set-default-spec\",\"spec-id\":%d}",
-               draft->spec->id);
-    table->spec = draft->spec;
+    set_default_spec(draft, spec);
+    *out_is_new = true;
     return OK;
 }
 
@@ -249,20 +278,12 @@ status foreign_draft_define(struct foreign_draft *draft,
                                draft->diag, &draft->plan);
 }
 
-status foreign_draft_define_by_name(struct foreign_draft *draft, struct str schema,
-                                    const struct json *partitions, bool *out_is_new)
-{
-    struct foreign_definition definition = {.columns.is_hive_style = true};
-    TRY(foreign_columns_parse(&definition.columns, schema, partitions, draft->arena, draft->diag));
-    return foreign_draft_define(draft, &definition, out_is_new);
-}
-
 static void begin(struct foreign_draft *draft)
 {
     draft->updates = draft->own_updates = draft->snapshots = text_of(draft);
     draft->columns = (struct foreign_columns){.partition_count = 0};
     draft->mapping = NULL;
-    draft->has_other_ids = false;
+    draft->has_other_ids = draft->needs_row_reader = false;
 }
 
 status foreign_draft_open(struct foreign_draft *draft, const struct table *table)

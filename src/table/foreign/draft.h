@@ -34,9 +34,10 @@ struct foreign_draft {
     /* Lists of updates: those that the writer has asked for, and those that are only
      * needed to show its files as Iceberg. */
     struct buf updates, own_updates;
-    struct buf snapshots; /* the new ones, a comma before each */
-    bool changes_types;   /* in a way that does not fit the files of earlier snapshots */
-    bool has_other_ids;   /* why it has failed (struct foreign_binding) */
+    struct buf snapshots;  /* the new ones, a comma before each */
+    bool changes_types;    /* in a way that does not fit the files of earlier snapshots */
+    bool needs_row_reader; /* for a new file: see FOREIGN_VECTORIZED */
+    bool has_other_ids;    /* why it has failed (struct foreign_binding) */
 };
 
 /* Continues `table`. The caller has set the members above `table`. */
@@ -58,10 +59,16 @@ struct foreign_definition {
  * this way. */
 status foreign_draft_define(struct foreign_draft *draft,
                             const struct foreign_definition *definition, bool *out_is_new);
-/* The same for Hudi and Hive, whose files have no ids. The arguments are those of
- * foreign_columns_parse. */
-status foreign_draft_define_by_name(struct foreign_draft *draft, struct str schema,
-                                    const struct json *partitions, bool *out_is_new);
+
+struct foreign_spec_field {
+    int32_t source_id;
+    const char *transform;
+    struct str name;
+};
+/* Makes these fields the default spec of a defined draft, and sets *out_is_new if it had another. A
+ * new file joins that spec only if its footer proves its partition (partition_bounds.h). */
+status foreign_draft_partition(struct foreign_draft *draft, const struct foreign_spec_field *fields,
+                               size_t count, bool *out_is_new);
 
 /* Adds these names of a file's columns to the name mapping (mapping.h). */
 status foreign_draft_learn(struct foreign_draft *draft, const struct json *names,

@@ -177,6 +177,8 @@ static status check_leaf(const struct check *check, const struct foreign_column 
                 : "has a type that Iceberg cannot read as the table's. If the column was "
                   "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT);
     TRY(foreign_blame(check_values(check, column, node), check->footer->location, check->diag));
+    check->footer->has_millis |=
+        leaf->logical == PARQUET_TIMESTAMP && leaf->units_per_second == 1000;
     leaf->field_id = has_other_type ? -1 : column->id;
     return OK;
 }

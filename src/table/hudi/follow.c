@@ -7,12 +7,14 @@
  *
  * F1  Whenever a commit cannot be taken by itself, all file groups are read instead. So rollbacks,
  *     restores, archived commits and a table that was made anew need no rule of their own.
+ * F2  An adoption cannot be mended by a later commit, so it always reads all file groups.
  */
 #include "table/hudi/follow.h"
 
 #include "table/foreign/old_files.h"
 #include "table/foreign/snapshot.h"
 #include "table/hudi/groups.h"
+#include "table/hudi/partitions.h"
 #include "table/hudi/schema.h"
 
 #define SUMMARY_INSTANT "hudi.instant"
@@ -104,14 +106,29 @@ static status is_behind(struct foreign_store *store, struct format_look *look, s
 
 /* --- all files anew --- */
 
-static status define(struct foreign_draft *draft, struct str avro, bool *out_is_new)
+/* In Spark's form, after the commits that the table has. */
+static status find_schema(struct follower *self, struct str *out)
 {
-    struct str schema;
+    struct foreign_draft *draft = &self->draft;
+    struct str avro;
 
+    TRY(hudi_schema_find(draft->store, &self->timeline, self->has, draft->arena, draft->diag,
+                         &avro));
     if (avro.size == 0)
         return FAIL(draft->diag, ILLEGAL_ARGUMENT, "the Hudi table has no schema yet");
-    TRY(hudi_schema_convert(avro, draft->arena, draft->diag, &schema));
-    return foreign_draft_define_by_name(draft, schema, NULL, out_is_new);
+    return hudi_schema_convert(avro, draft->arena, draft->diag, out);
+}
+
+static status define(struct follower *self, bool *out_is_new)
+{
+    struct foreign_draft *draft = &self->draft;
+    struct foreign_definition definition = {.columns.is_hive_style = true};
+    struct str schema;
+
+    TRY(find_schema(self, &schema));
+    TRY(foreign_columns_parse(&definition.columns, schema, NULL, draft->arena, draft->diag));
+    TRY(foreign_draft_define(draft, &definition, out_is_new));
+    return hudi_partition(draft, &self->timeline, out_is_new);
 }
 
 static status add_base(struct foreign_snapshot *snapshot, struct str key, uint64_t size_bytes)
@@ -128,7 +145,7 @@ static status rebuild(struct follower *self)
     const struct hudi_timeline *timeline = &self->timeline;
     struct foreign_draft *draft = &self->draft;
     struct foreign_snapshot snapshot = {.draft = NULL};
-    struct hudi_groups groups;
+    struct id_set groups;
     bool is_new = false, is_first = draft->table.current == NULL;
     status result = OK;
 
@@ -138,13 +155,13 @@ static status rebuild(struct follower *self)
     }
     self->missing_count = 0;
     TRY_OUT(result, hudi_groups_read(draft->store, timeline, draft->arena, draft->diag, &groups));
-    TRY_OUT(result, define(draft, groups.schema, &is_new));
+    TRY_OUT(result, define(self, &is_new));
     if (is_first && timeline->commit_count == 0)
         goto out;
     TRY_OUT(result, foreign_snapshot_init(&snapshot, draft));
     foreign_snapshot_remove_all(&snapshot);
-    for (size_t i = 0; i < groups.all.count; i++) {
-        const struct hudi_group *group = id_set_at(&groups.all, i);
+    for (size_t i = 0; i < groups.count; i++) {
+        const struct hudi_group *group = id_set_at(&groups, i);
         if (group->base.key.size > 0)
             TRY_OUT(result, add_base(&snapshot, group->base.key, group->size_bytes));
     }
@@ -153,7 +170,7 @@ static status rebuild(struct follower *self)
 out:
     if (snapshot.draft != NULL)
         foreign_snapshot_deinit(&snapshot);
-    id_set_deinit(&groups.all);
+    id_set_deinit(&groups);
     return result;
 }
 
@@ -244,6 +261,27 @@ static status make_snapshot(struct commit *commit, const struct json *json)
                                                                                       : "delete");
 }
 
+/* Fails if the older files must be checked again. Iceberg's schema does not show a change of a
+ * time's unit, so Hudi's schemas are compared for that. */
+static status define_next(struct follower *self)
+{
+    struct foreign_draft *draft = &self->draft;
+    const struct schema *before = draft->table.schema;
+    bool *has_next = &self->has[self->next - self->timeline.commits];
+    bool is_new = false;
+
+    *has_next = true;
+    TRY(define(self, &is_new));
+    *has_next = false;
+    struct str former = draft->columns.schema;
+    if (draft->columns.has_millis)
+        TRY(find_schema(self, &former));
+    if (is_new || !str_eq(former, draft->columns.schema) ||
+        foreign_revives_a_name(&draft->columns.root, before))
+        return FAIL(draft->diag, UNPROCESSABLE, "the commit changes how older files are read");
+    return OK;
+}
+
 static status take_next(struct follower *self)
 {
     struct foreign_draft *draft = &self->draft;
@@ -252,8 +290,6 @@ static status take_next(struct follower *self)
         {.paths = {draft->store->allocator, sizeof(struct group_change)}, .find = find_change},
         self->next->begin};
     const struct json *json;
-    struct str schema;
-    bool is_new = false;
     status result = OK;
 
     ASSERT(!self->is_lost && self->missing_count > 0);
@@ -261,12 +297,8 @@ static status take_next(struct follower *self)
     draft->source.value = commit.instant;
     TRY(hudi_commit_read(draft->store, &self->timeline, self->next, draft->arena, draft->diag,
                          &json));
-    TRY(hudi_commit_schema(json, draft->diag, &schema));
     TRY_OUT(result, hudi_commit_visit(json, &commit.visitor));
-    if (schema.size > 0 || commit.adds)
-        TRY_OUT(result, define(draft, schema, &is_new));
-    if (is_new)
-        TRY_OUT(result, FAIL(draft->diag, UNPROCESSABLE, "a column has another type"));
+    TRY_OUT(result, define_next(self));
     if (commit.changes.paths.count > 0) {
         TRY_OUT(result, foreign_snapshot_init(&commit.snapshot, draft));
         TRY_OUT(result, make_snapshot(&commit, json));
@@ -287,9 +319,11 @@ static status catch_up(struct follower *self, const struct table *table, bool ad
     struct foreign_draft *draft = &self->draft;
 
     TRY(foreign_draft_open(draft, table));
+    if (adopts) /* It trusts nothing that was followed before (F2). */
+        return rebuild(self);
     if (!self->is_lost && self->next == NULL)
         return OK;
-    if (!self->is_lost && !(adopts && self->missing_count > 1)) {
+    if (!self->is_lost) {
         status taken = take_next(self);
         if (taken.code != STATUS_NOT_FOUND && status_class_of(taken.code) != CLASS_INVALID)
             return taken;

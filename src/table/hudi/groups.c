@@ -9,10 +9,16 @@
  * G2  Hudi archives a replacecommit only after it has deleted the groups that it replaced.
  * G3  A log belongs to the newest base file if it was committed after that file's instant began.
  *     In table version 6 a log has the instant of its base file.
+ * G4  The schema is that of the write that began last. A table service has the schema that it was
+ *     planned with, so Hudi takes that only if there is no other.
  */
 #include "table/hudi/groups.h"
 
 #include "table/foreign/keys.h"
+#include "table/hudi/archive.h"
+
+/* As the end of a log, it comes after all times. */
+#define UNKNOWN_END "unknown"
 
 static struct hash128 group_of(struct str folder, struct str id)
 {
@@ -69,6 +75,10 @@ status hudi_commit_visit(const struct json *commit, struct hudi_visitor *visitor
     const struct json *list, *item;
     struct str folder, id;
 
+    if (json_text(json_get(commit, "extraMetadata"), "latest_schema").size > 0)
+        return FAIL(visitor->diag, ILLEGAL_ARGUMENT,
+                    "it was written with hoodie.schema.on.read.enable, so its files may have "
+                    "columns under other names");
     for (struct json_iter all = json_iter(json_get(commit, "partitionToWriteStats"));
          json_next(&all, NULL, &list);)
         for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
@@ -82,18 +92,40 @@ status hudi_commit_visit(const struct json *commit, struct hudi_visitor *visitor
     return OK;
 }
 
-status hudi_commit_schema(const struct json *commit, struct diag *diag, struct str *out)
+static bool is_service(const struct json *commit)
 {
-    const struct json *extra = json_get(commit, "extraMetadata");
+    struct str operation = json_text(commit, "operationType");
 
-    *out = json_text(extra, "schema");
-    if (str_is(*out, "\"null\""))
-        out->size = 0;
-    if (json_text(extra, "latest_schema").size == 0)
-        return OK;
-    return FAIL(diag, ILLEGAL_ARGUMENT,
-                "it was written with hoodie.schema.on.read.enable, so its files may have columns "
-                "under other names");
+    return str_is(operation, "CLUSTER") || str_is(operation, "COMPACT") ||
+           str_is(operation, "LOG_COMPACT") || str_is(operation, "INDEX");
+}
+
+/* The newest write wins over the schema of the table's creation, and that over a service (G4). */
+status hudi_schema_find(struct foreign_store *store, const struct hudi_timeline *timeline,
+                        const bool *has, struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct arena scratch;
+    bool is_final = false;
+    status result = OK;
+
+    *out = timeline->created_schema;
+    arena_init(&scratch, store->allocator, FOREIGN_ARENA_BYTES_MAX);
+    for (size_t i = timeline->commit_count; !is_final && i-- > 0; arena_reset(&scratch)) {
+        const struct json *commit;
+        if (!has[i])
+            continue;
+        TRY_OUT(result,
+                hudi_commit_read(store, timeline, &timeline->commits[i], &scratch, diag, &commit));
+        struct str schema = json_text(json_get(commit, "extraMetadata"), "schema");
+        if (schema.size == 0 || str_is(schema, "\"null\""))
+            continue;
+        is_final = !is_service(commit);
+        if (is_final || out->size == 0)
+            TRY_OUT(result, TEXT_COPY(arena, *out, schema, diag));
+    }
+out:
+    arena_deinit(&scratch);
+    return result;
 }
 
 /* --- all groups --- */
@@ -103,9 +135,9 @@ struct reading {
     struct foreign_store *store;
     const struct hudi_timeline *timeline;
     struct arena *arena;
-    struct hudi_groups *groups;
+    struct id_set *groups;
     struct id_set partitions; /* the folders that Hudi has marked */
-    struct str schema_end;
+    struct hudi_archive archive;
 };
 
 static status note_file(struct hudi_visitor *visitor, const struct hudi_file *file,
@@ -117,7 +149,7 @@ static status note_file(struct hudi_visitor *visitor, const struct hudi_file *fi
     (void)had_base;
     if (file->is_log) /* the listing finds it */
         return OK;
-    TRY(id_set_add(&reading->groups->all, file->group, visitor->diag, (void *)&group, NULL));
+    TRY(id_set_add(reading->groups, file->group, visitor->diag, (void *)&group, NULL));
     int order = group->base.key.size == 0 ? 1 : str_cmp(file->instant, group->base.instant);
     if (order <= 0) {
         group->is_twice |= order == 0 && !str_eq(file->key, group->base.key);
@@ -138,7 +170,7 @@ static status note_replaced(struct hudi_visitor *visitor, struct hash128 id)
     struct reading *reading = CONTAINER_OF(visitor, struct reading, visitor);
     struct hudi_group *group;
 
-    TRY(id_set_add(&reading->groups->all, id, visitor->diag, (void *)&group, NULL));
+    TRY(id_set_add(reading->groups, id, visitor->diag, (void *)&group, NULL));
     group->is_replaced = true;
     return OK;
 }
@@ -148,14 +180,8 @@ static status read_commit(struct reading *reading, const struct hudi_instant *co
 {
     struct diag *diag = reading->visitor.diag;
     const struct json *json;
-    struct str schema;
 
     TRY(hudi_commit_read(reading->store, reading->timeline, commit, scratch, diag, &json));
-    TRY(hudi_commit_schema(json, diag, &schema));
-    if (schema.size > 0 && str_cmp(commit->end, reading->schema_end) > 0) {
-        reading->schema_end = commit->end;
-        TRY(TEXT_COPY(reading->arena, reading->groups->schema, schema, diag));
-    }
     return hudi_commit_visit(json, &reading->visitor);
 }
 
@@ -168,9 +194,13 @@ static status note_log(struct reading *reading, const struct hudi_file *log, str
     struct hudi_group *group;
 
     ASSERT(log->is_log);
-    if (commit == NULL && timeline->version > 6 && !hudi_is_archived(timeline, log->instant))
-        return OK;
-    TRY(id_set_add(&reading->groups->all, log->group, diag, (void *)&group, NULL));
+    if (commit == NULL && timeline->version > 6) {
+        if (!hudi_is_archived(timeline, log->instant))
+            return OK;
+        TRY(hudi_archive_end(&reading->archive, log->instant, diag, &end));
+        end = end.size > 0 ? end : STR(UNKNOWN_END);
+    }
+    TRY(id_set_add(reading->groups, log->group, diag, (void *)&group, NULL));
     if (group->log.size > 0 && str_cmp(end, group->log_end) <= 0)
         return OK;
     group->log = arena_copy(reading->arena, log->key);
@@ -209,6 +239,11 @@ static status check_group(const struct reading *reading, struct hudi_group *grou
         group->base.key.size = 0;
         return OK;
     }
+    if (str_is(group->log_end, UNKNOWN_END))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "Hudi's archive does not say when the log %.*s was committed, so its base file "
+                    "may lack rows. Run Hudi's compaction and its cleaner first",
+                    STR_ARG(str_cut(group->log, 250)));
     if (group->log.size > 0 && (base->key.size == 0 || str_cmp(group->log_end, base->instant) >= 0))
         return hudi_refuse_log(group->log, diag);
     if (!group->is_twice)
@@ -219,7 +254,7 @@ static status check_group(const struct reading *reading, struct hudi_group *grou
 }
 
 status hudi_groups_read(struct foreign_store *store, const struct hudi_timeline *timeline,
-                        struct arena *arena, struct diag *diag, struct hudi_groups *out)
+                        struct arena *arena, struct diag *diag, struct id_set *out)
 {
     struct reading reading = {{note_file, note_replaced, diag},
                               store,
@@ -227,21 +262,21 @@ status hudi_groups_read(struct foreign_store *store, const struct hudi_timeline 
                               arena,
                               out,
                               .partitions.allocator = store->allocator,
-                              .schema_end = STR("")};
+                              .archive = {store, timeline, arena}};
     struct arena scratch;
     status result = OK;
 
-    *out = (struct hudi_groups){{store->allocator, sizeof(struct hudi_group)},
-                                timeline->created_schema};
+    *out = (struct id_set){store->allocator, sizeof(struct hudi_group)};
     arena_init(&scratch, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     /* Newest first, so that few names are copied and replaced again. */
     for (size_t i = timeline->commit_count; i-- > 0; arena_reset(&scratch))
         TRY_OUT(result, read_commit(&reading, &timeline->commits[i], &scratch));
     TRY_OUT(result, store->list(store, store->location, take_file, &reading, diag));
-    for (size_t i = 0; i < out->all.count; i++)
-        TRY_OUT(result, check_group(&reading, id_set_at(&out->all, i)));
+    for (size_t i = 0; i < out->count; i++)
+        TRY_OUT(result, check_group(&reading, id_set_at(out, i)));
 out:
     arena_deinit(&scratch);
+    id_set_deinit(&reading.archive.ends);
     id_set_deinit(&reading.partitions);
     return result;
 }

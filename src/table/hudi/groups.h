@@ -25,10 +25,12 @@ struct hudi_visitor {
     status (*replaced)(struct hudi_visitor *self, struct hash128 group);
     struct diag *diag;
 };
-/* Shows what the metadata of a commit has done. */
+/* Shows what the metadata of a commit has done. ILLEGAL_ARGUMENT. */
 status hudi_commit_visit(const struct json *commit, struct hudi_visitor *visitor);
-/* Avro's JSON; empty: the commit has none. ILLEGAL_ARGUMENT. */
-status hudi_commit_schema(const struct json *commit, struct diag *diag, struct str *out);
+/* The table's schema after the commits for which `has` is true, as Avro's JSON in the arena. It is
+ * empty if there is none yet. */
+status hudi_schema_find(struct foreign_store *store, const struct hudi_timeline *timeline,
+                        const bool *has, struct arena *arena, struct diag *diag, struct str *out);
 
 struct hudi_group {
     struct hudi_file base; /* key.size 0: it has none */
@@ -36,12 +38,8 @@ struct hudi_group {
     struct str log, log_end; /* its newest log, and when that was committed */
     bool is_replaced, is_twice;
 };
-/* The newest committed state of a table. */
-struct hudi_groups {
-    struct id_set all; /* of struct hudi_group */
-    struct str schema; /* Avro's JSON */
-};
-/* Reads the active commits, and lists the folder for the files of archived ones. The texts are in
- * the arena. Deinit `all` also after a failure. ILLEGAL_ARGUMENT: a live group has a log. */
+/* The newest committed state of a table, as a set of struct hudi_group. Reads the active commits,
+ * and lists the folder for the files of archived ones. The texts are in the arena. Deinit `out`
+ * also after a failure. ILLEGAL_ARGUMENT: a live group has a log. */
 status hudi_groups_read(struct foreign_store *store, const struct hudi_timeline *timeline,
-                        struct arena *arena, struct diag *diag, struct hudi_groups *out);
+                        struct arena *arena, struct diag *diag, struct id_set *out);

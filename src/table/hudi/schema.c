@@ -8,21 +8,27 @@
 
 enum { TEXT_BYTES_MAX = 64 << 20, NAMED_MAX = 4096 };
 
-static const char *const simple_types[][2] = {{"boolean", "boolean"},
-                                              {"int", "integer"},
-                                              {"long", "long"},
-                                              {"float", "float"},
-                                              {"double", "double"},
-                                              {"string", "string"},
-                                              {"enum", "string"},
-                                              {"uuid", "string"},
-                                              {"bytes", "binary"},
-                                              {"fixed", "binary"},
-                                              {"date", "date"},
-                                              {"timestamp-millis", "timestamp"},
-                                              {"timestamp-micros", "timestamp"},
-                                              {"local-timestamp-millis", "timestamp_ntz"},
-                                              {"local-timestamp-micros", "timestamp_ntz"}};
+static const char *const simple_types[][2] = {
+    {"boolean", "boolean"}, {"int", "integer"},   {"long", "long"},
+    {"float", "float"},     {"double", "double"}, {"string", "string"},
+    {"enum", "string"},     {"bytes", "binary"},  {"fixed", "binary"}};
+/* Those without a second name are refused. Avro's specification says to ignore unknown ones. */
+static const char *const logical_types[][2] = {
+    {"uuid", "string"},
+    {"date", "date"},
+    {"timestamp-millis", "timestamp" FOREIGN_IN_MILLIS},
+    {"timestamp-micros", "timestamp"},
+    {"local-timestamp-millis", "timestamp_ntz" FOREIGN_IN_MILLIS},
+    {"local-timestamp-micros", "timestamp_ntz"},
+    {"timestamp-nanos"},
+    {"local-timestamp-nanos"},
+    {"time-millis"},
+    {"time-micros"},
+    {"duration"},
+    {"big-decimal"},
+    {"variant"},
+    {"vector"},
+    {"blob"}};
 
 struct converter {
     struct arena *arena;
@@ -148,8 +154,14 @@ static status convert(struct converter *self, const struct json *type, struct st
                    (long long)json_i64_or(type, "scale", 0));
         return OK;
     }
-    if (logical.size > 0)
-        return convert_name(self, logical, STR(""), depth);
+    for (size_t i = 0; i < COUNTOF(logical_types); i++) {
+        if (!str_is(logical, logical_types[i][0]))
+            continue;
+        if (logical_types[i][1] == NULL)
+            return refuse(self, logical);
+        buf_printf(&self->out, "\"%s\"", logical_types[i][1]);
+        return OK;
+    }
     if (str_is(kind, "record"))
         return convert_record(self, type, space, depth);
     if (!str_is(kind, "array") && !str_is(kind, "map"))

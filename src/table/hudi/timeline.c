@@ -28,6 +28,11 @@ static struct str raw_setting(struct str text, const char *name)
     return STR("");
 }
 
+struct str hudi_setting(const struct hudi_timeline *timeline, const char *name)
+{
+    return raw_setting(timeline->settings, name);
+}
+
 /* JSON has Java's escapes of characters too, so these stay. */
 static struct str unescaped(struct arena *arena, struct str raw)
 {
@@ -76,6 +81,7 @@ static status read_settings(struct foreign_store *store, struct arena *arena, st
         return FAIL(diag, EXHAUSTED, "a writer is writing hoodie.properties");
     TRY(check_settings(text, diag, &out->version));
     struct str name = raw_setting(text, "hoodie.timeline.path");
+    out->settings = text;
     out->created_schema = unescaped(arena, raw_setting(text, "hoodie.table.create.schema"));
     out->folder = out->version == 6 ? folder
                                     : arena_printf(arena, "%.*s/%.*s", STR_ARG(folder),

@@ -19,6 +19,7 @@ struct hudi_instant {
 
 struct hudi_timeline {
     struct str folder;
+    struct str settings; /* the text of hoodie.properties */
     uint64_t version;
     struct str created_schema;    /* Avro's JSON; may be empty */
     struct hudi_instant *commits; /* the completed ones that write data, by `begin` */
@@ -32,6 +33,8 @@ struct hudi_timeline {
 /* In the arena. NOT_FOUND: there is no Hudi table. ILLEGAL_ARGUMENT: its settings are refused. */
 status hudi_timeline_read(struct foreign_store *store, struct arena *arena, struct diag *diag,
                           struct hudi_timeline *out);
+/* With Java's escapes; empty: the table lacks it. */
+struct str hudi_setting(const struct hudi_timeline *timeline, const char *name);
 /* NULL: it is not among the commits. */
 const struct hudi_instant *hudi_commit_at(const struct hudi_timeline *timeline, struct str begin);
 bool hudi_is_archived(const struct hudi_timeline *timeline, struct str begin);
