@@ -3,13 +3,16 @@
 
 import contextlib
 import datetime
+import json
 import os
 
 import door
+import files
 import pyarrow as pa
-from both import rows
+from both import ids, rows
 from checksum import lines
 from lake import refused
+from timeline import Table
 
 
 def test_adopt():
@@ -43,22 +46,136 @@ def test_adopt():
         hive.add_partition(door.partition("old", "2025-01-01", "late"))
 
 
+def create(name, contents, options=None, **more):
+    """`contents` has the rows or the text of each file. In a text, @ is the table's folder."""
+    hive, entry = door.shared()[1], door.table(name, **more)
+    entry.sd.serdeInfo.parameters = options or {}
+    hive.create_table(entry)
+    folder = door.get(hive, name).sd.location
+    for file, content in contents.items():
+        if isinstance(content, str):
+            files.write(f"{folder}/{file}", content.replace("@", folder))
+        else:
+            door.put(folder, pa.table(content), file)
+
+
+def adopt(name, refusal=None):
+    """A dry run comes first. Returns the ids of the adopted table."""
+    lake, hive = door.shared()
+    entry = door.get(hive, name)
+    before = files.below(entry.sd.location)
+    for flags in (["--dry-run"], []):
+        assert (door.get(hive, name), files.below(entry.sd.location)) == (entry, before)
+        with refused(refusal) if refusal else contextlib.nullcontext():
+            lake.tarn("table", "adopt", f"ns.{name}", *flags)
+    if refusal:
+        assert door.get(hive, name) == entry
+        return None
+    assert lines(lake.sql(f"FROM lake.ns.{name}")) == lines(lake.as_iceberg(name))
+    return ids(lake.as_iceberg(name))
+
+
+def test_letter_case():
+    create("cased", {"a": {"Id": [1]}, "b": {"Fax": ["x"], "ID": [2]}, "c": rows(3)})
+    assert adopt("cased") == [1, 2, 3]
+    assert ids(door.shared()[0].table("cased").scan("id = 2").to_arrow()) == [2]
+    create("twice", {"a": {"Id": [1], "id": [2]}})
+    adopt("twice", "is there twice")
+
+
+def test_letter_case_beyond_ascii():
+    create("city", {"a": {"s": [{"Город": 1}]}}, text="s struct<город:bigint>")
+    adopt("city", "beyond ASCII")
+    create("street", {"a": {"id": [1], "s": [{"улица": 1}]}},
+           text="id bigint, s struct<город:bigint>")
+    assert adopt("street") == [1]
+
+
+def test_half_copied_files():
+    create("copying", {"a": rows(1), "b._COPYING_": rows(2), "c._COPYING_": "PAR1"})
+    assert adopt("copying") == [1]
+    create("cut", {"a": rows(1), "half": "PAR1 and no more than that"})
+    adopt("cut", "cannot read half")
+
+
+def test_access_by_position():
+    by_position = {"parquet.column.index.access": "true"}
+    create("unnamed", {"a": {"_col0": [1]}}, by_position)
+    create("swapped", {"a": {"name": ["x"], "id": [1]}}, **by_position)
+    for name in ("unnamed", "swapped"):
+        adopt(name, "another position")
+    create("ordered", {"a": {"id": [1]}, "b": {"ID": [2], "name": ["x"], "z": [0]}}, **by_position)
+    assert adopt("ordered") == [1, 2]
+
+
+def test_options_of_spark():
+    for name, value in (("pathGlobFilter", "a*"), ("datetimeRebaseMode", "legacy")):
+        create(name.lower(), {"a": rows(1)}, {name.upper(): value})
+        adopt(name.lower(), name)
+
+
+def test_the_log_of_a_stream():
+    def batch(*names):
+        return "\n".join(["v1", *(json.dumps({"path": f"@/{each}", "action": "add"})
+                                  for each in names)])
+
+    whole = {"a": rows(1), "b c": rows(2), "failed": rows(3), "_spark_metadata/8": batch("failed"),
+             "_spark_metadata/9.compact": batch("a"), "_spark_metadata/10": batch("b%20c")}
+    create("streamed", whole)
+    assert adopt("streamed") == [1, 2]
+    for name, number, text in ("gap", 12, batch()), ("lost", 11, batch("x")), ("torn", 11, "v1\n{"):
+        create(f"stream_{name}", whole | {f"_spark_metadata/{number}": text})
+        adopt(f"stream_{name}", "_spark_metadata")
+
+
+def test_partition_times_get_a_warning():
+    lake, hive = door.shared()
+    create("timed", {}, keys="hour timestamp")
+    door.put(hive.add_partition(door.partition("timed", "2024-01-01 09:00:00")).sd.location, rows(1))
+    for flags in (["--dry-run"], []):
+        assert "read as UTC" in lake.tarn("table", "adopt", "ns.timed", *flags, with_notes=True)
+
+
+def test_the_entry_of_a_hudi_table():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/entry", 9)
+    complete = table.begin(a=rows(1))
+    create("entry", {}, location=files.url(table.folder), EXTERNAL="TRUE",
+           **{"spark.sql.sources.provider": "hudi"})
+    adopt("entry", "is not completed")
+    complete()
+    assert adopt("entry") == [1]
+
+
+def test_a_dry_run_needs_the_same_rights():
+    with door.started(is_production=False) as lake:
+        lake.catalog.create_namespace("ns")
+        door.client(lake.hive_port).create_table(door.table("t"))
+        admin = lake.guarded()
+        user = lake.changed(token=admin.tarn("token", "create", "etl").strip())
+        admin.tarn("grant", "describe", "on", "table", "ns.t", "to", "etl")
+        for right, *where in (("create", "namespace", "ns"), ("locate", "warehouse", "lake"),
+                              ("drop", "table", "ns.t")):
+            with refused(right):
+                user.tarn("table", "adopt", "ns.t", "--dry-run")
+            admin.tarn("grant", right, "on", *where, "to", "etl")
+        assert "would have" in user.tarn("table", "adopt", "ns.t", "--dry-run")
+
+
 def test_what_adopt_refuses():
     lake, hive = door.shared()
-
-    def check(name, words, content=None, file="part-0.parquet", change=lambda entry: None):
-        entry = door.table(name)
-        change(entry)
-        hive.create_table(entry)
-        door.put(door.get(hive, name).sd.location, content or rows(1), file)
-        with refused(words):
-            lake.tarn("table", "adopt", f"ns.{name}")
-        assert "table_type" not in door.get(hive, name).parameters
-
-    check("nested", "further folder", file="HIVE_UNION_SUBDIR_1/part-0.parquet")
-    check("typed", "the column id", pa.table({"id": ["1"]}))
-    check("cased", "letter case", pa.table({"Id": [1]}))
-    check("text", "not Parquet", change=lambda entry: setattr(entry.sd, "inputFormat", "Text"))
+    create("nested", {"HIVE_UNION_SUBDIR_1/a": rows(1)})
+    adopt("nested", "further folder")
+    create("typed", {"a": {"id": ["1"]}})
+    adopt("typed", "the column id")
+    create("short", {"a": {"land": ["DE", None, "é"]}}, text="land char(2)")
+    adopt("short", "is a CHAR")
+    create("inferred", {}, **{"spark.sql.sources.schema": '{"type":"struct","fields":[]}'})
+    adopt("inferred", "Spark infers them")
+    entry = door.table("text")
+    entry.sd.inputFormat = "Text"
+    hive.create_table(entry)
+    adopt("text", "not Parquet")
     hive.create_table(door.table("spread", "y int"))
     hive.add_partition(door.partition("spread", "1", location=f"{lake.root}/elsewhere"))
     with refused("y=1 has no folder"):

@@ -108,11 +108,139 @@ def test_what_is_refused():
     registered(lake, "refused", table)
     until_rows(lake, "refused", [2, 3])
     table.commit(d=pa.table({"id": ["4"]}))
-    until(lambda: "has a type" in json.dumps(lake.admin.call("GET", "/management/v1/tasks")),
-          "the task is parked")
+    until_parked(lake, "has a type")
     until_rows(lake, "refused", [2, 3])
     table.commit(d=rows(4))
     until_rows(lake, "refused", [2, 3, 4])
+
+
+def until_parked(lake, words):
+    until(lambda: words in json.dumps(lake.admin.call("GET", "/management/v1/tasks")),
+          "the task is parked")
+
+
+def test_the_schema_is_that_of_the_last_write():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/chosen", 9)
+    table.commit(a=rows(1))
+    slow = table.begin(b=rows(2))
+    table.commit(c=rows(3).append_column("city", [["Oslo"]]))
+    registered(lake, "chosen", table)
+    slow()
+    table.commit(replaces=["a"], operation="CLUSTER", d=rows(4))
+    until_rows(lake, "chosen", [2, 3, 4])
+    assert len(lake.table("chosen").schemas()) == 1
+    lake.tarn("table", "adopt", "ns.chosen")
+    assert lake.as_iceberg("chosen").sort_by("id")["city"].to_pylist() == [None, "Oslo", None]
+
+
+def test_a_column_comes_back():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/revived", 9)
+    table.commit(a=rows(1).append_column("City", [["Oslo"]]))
+    table.commit(b=rows(2))
+    registered(lake, "revived", table)
+    table.commit(c=rows(3).append_column("city", [["Rome"]]))
+    until_rows(lake, "revived", [1, 2, 3])
+    assert lake.as_iceberg("revived").sort_by("id")["city"].to_pylist() == ["Oslo", None, "Rome"]
+
+
+def timed(number, unit):
+    return rows(number).append_column("ts", pa.array([1704067200000], pa.timestamp(unit, "UTC")))
+
+
+def times_in(unit):
+    return {"ts": {"type": "long", "logicalType": f"timestamp-{unit}"}}
+
+
+def test_mislabelled_times():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/mislabelled", 9)
+    table.commit(a=timed(1, "us"), types=times_in("micros"))
+    registered(lake, "mislabelled", table)
+    table.commit(b=timed(2, "ms"), types=times_in("millis"))
+    with refused("has milliseconds"):
+        lake.tarn("table", "adopt", "ns.mislabelled", "--dry-run")
+    until_parked(lake, "has milliseconds")
+    table.commit(a=timed(1, "ms"), types=times_in("millis"))
+    until_rows(lake, "mislabelled", [1, 2])
+    assert {each.year for each in lake.as_iceberg("mislabelled")["ts"].to_pylist()} == {2024}
+    assert lake.table("mislabelled").properties["read.parquet.vectorization.enabled"] == "false"
+
+
+def test_an_unknown_logical_type():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/logical", 9)
+    table.commit(a=rows(1), types={"id": {"type": "long", "logicalType": "time-micros"}})
+    with refused("time-micros"):
+        registered(lake, "logical", table)
+    table.commit(a=rows(1), types={"name": {"type": "string", "logicalType": "varchar"}})
+    registered(lake, "logical", table)
+    until_rows(lake, "logical", [1])
+
+
+def test_an_archived_log():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/late_log", 8)
+    first, write = table.commit(a=rows(1)), table.begin()
+    compaction, late = table.commit(a=rows(2), operation="COMPACT"), write()
+    files.write(f"{table.folder}/p/.a-0_{late}.log.1_0-1-1", b"")
+    table.commit(b=rows(3))
+    table.write_history(late, compaction)
+    table.archive(first, late, compaction)
+    with refused("has the log"):
+        registered(lake, "late_log", table)
+    table.commit(a=rows(4), operation="COMPACT")
+    unknown = files.write(f"{table.folder}/p/.a-0_{first}.log.1_0-1-1", b"")
+    with refused("does not say when"):
+        registered(lake, "late_log", table)
+    files.remove(unknown)
+    registered(lake, "late_log", table)
+    until_rows(lake, "late_log", [3, 4])
+
+
+def partitions(lake, name):
+    return sorted((list(each.file.partition) for each in lake.table(name).scan().plan_files()),
+                  key=str)
+
+
+def test_partitions():
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/parted", 9)
+    table.commit(a=rows(1), mixed=rows(1, 2))
+    registered(lake, "parted", table)
+    table.commit(b=pa.table({"id": [3], "name": pa.array([None], pa.string())}))
+    until_rows(lake, "parted", [1, 1, 2, 3])
+    assert partitions(lake, "parted") == [["n1"], [None], []]
+    for condition, wanted in ("name = 'n1'", [1, 1]), ("name IS NULL", [3]):
+        assert ids(lake.sql(f"FROM lake.ns.parted WHERE {condition}")) == wanted
+        assert ids(lake.table("parted").scan(condition).to_arrow()) == wanted
+    before = files.below(table.folder)
+    assert lake.json("table", "adopt", "ns.parted", "--dry-run")["dry-run"]
+    assert "hudi-timeline.state" in lake.table("parted").properties
+    assert files.below(table.folder) == before
+    lake.tarn("table", "adopt", "ns.parted")
+    lake.rewrite("parted")
+    until_rows(lake, "parted", [1, 1, 2, 3])
+
+
+def test_partitions_change():
+    """It begins without partitions, as the tables of release 0.4 do."""
+    lake, _ = door.shared()
+    table = Table(f"{lake.root}/hudi/reparted", 9)
+    table.configure(**{"hoodie.table.partition.fields": ""})
+    table.commit(a=rows(1))
+    registered(lake, "reparted", table)
+    table.configure()
+    table.commit(b=rows(2))
+    until_rows(lake, "reparted", [1, 2])
+    assert partitions(lake, "reparted") == [["n1"], ["n2"]]
+    table.configure(**{"hoodie.table.partition.fields": r"id\:SIMPLE,ts\:TIMESTAMP",
+                       "hoodie.table.keygenerator.type": "CUSTOM",
+                       "hoodie.keygen.timebased.output.dateformat": "yyyy/MM"})
+    table.commit(["a", "b"], c=timed(3, "ms").drop_columns("name"), types=times_in("millis"))
+    until_rows(lake, "reparted", [3])
+    assert partitions(lake, "reparted") == [[3, (2024 - 1970) * 12]]
 
 
 def files_of(table):

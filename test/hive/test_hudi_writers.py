@@ -109,6 +109,8 @@ def test_archive_compaction_and_adoption():
             assert not glob.glob(f"{lake.root}/{name}/.hoodie/**/{first}*commit", recursive=True)
             register(lake, name, "--overwrite")
             assert len(follows(lake, sql, name)) == 3
+            assert {each.file.partition[0]
+                    for each in lake.table(f"{name}_ice").scan().plan_files()} == set("abc")
             with refused("Another table"):
                 lake.tarn("table", "adopt", f"ns.{name}_ice")
             door.client(lake.hive_port).drop_table("ns", name, False)
@@ -130,3 +132,21 @@ def test_archive_compaction_and_adoption():
             door.client(lake.hive_port).drop_table("ns", name, False)
         lake.tarn("table", "adopt", "ns.mor")
         assert lake.as_iceberg("mor").to_pylist() == [{"id": 1, "n": 1, "tags": [1], "p": "a"}]
+
+
+def test_a_compacted_log_in_the_archive():
+    java.require("spark_hudi")
+    with door.started(is_production=False) as lake, writer(lake) as sql:
+        sql("CREATE DATABASE ns")
+        create(lake, sql, "t", type="mor", **{
+            "hoodie.keep.min.commits": 2, "hoodie.keep.max.commits": 3,
+            "hoodie.clean.automatic": "false", "hoodie.clean.commits.retained": 1,
+            "hoodie.commits.archival.batch": 1, "hoodie.compact.inline": "true",
+            "hoodie.compact.inline.max.delta.commits": 1})
+        sql("INSERT INTO ns.t VALUES (1, 0, array(1), 'a')")
+        for _ in range(3):
+            sql("UPDATE ns.t SET n = n + 1")
+        instant = min(glob.glob(f"{lake.root}/t/p=a/.*.log.*[0-9]")).partition(".log.")[0][-17:]
+        assert not glob.glob(f"{lake.root}/t/.hoodie/timeline/{instant}*")
+        register(lake, "t")
+        assert follows(lake, sql, "t") == [[1, 3, [1], "a"]]

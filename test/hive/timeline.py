@@ -45,8 +45,9 @@ class Table:
         files.write(f"{self.folder}/.hoodie/hoodie.properties", "".join(
             f"{key}={value}\n" for key, value in (self.settings | more).items()).encode())
 
-    def begin(self, replaces=(), **groups):
-        """Writes the files of a commit; the function that completes it."""
+    def begin(self, replaces=(), operation=None, types=None, **groups):
+        """Writes the files of a commit; the function that completes it. `types` has Avro's types
+        for some columns."""
         instant, writes, extra = str(next(CLOCK)), [], {"schema": ""}
         action = "replacecommit" if replaces else "commit"
         files.write(f"{self.timeline}/{instant}.{action}.requested", b"")
@@ -60,10 +61,11 @@ class Table:
                            "fileSizeInBytes": files.size(f"{self.folder}/{path}")})
             self.groups[name] = instant
             extra["schema"] = json.dumps({"type": "record", "name": "r", "fields": [
-                {"name": each.name, "type": ["null", TYPES[str(each.type)]]}
+                {"name": each.name,
+                 "type": ["null", (types or {}).get(each.name) or TYPES[str(each.type)]]}
                 for each in rows.schema]})
         commit = {"partitionToWriteStats": {"p": writes}, "extraMetadata": extra,
-                  "operationType": "INSERT_OVERWRITE" if replaces else "UPSERT",
+                  "operationType": operation or ("INSERT_OVERWRITE" if replaces else "UPSERT"),
                   "partitionToReplaceFileIds": {"p": [f"{each}-0" for each in replaces]}}
 
         def complete():
@@ -84,6 +86,13 @@ class Table:
         for instant in instants:
             for file in files.matching(f"{self.timeline}/{instant}*"):
                 files.remove(file)
+
+    def write_history(self, *instants):
+        """The archive of versions 8 and 9 keeps the times of instants that are about to leave."""
+        ends = [file.rpartition("_")[2].partition(".")[0]
+                for each in instants for file in files.matching(f"{self.timeline}/{each}_*")]
+        files.write_parquet(f"{self.timeline}/history/{instants[0]}_{instants[-1]}_0.parquet",
+                            pa.table({"instantTime": instants, "completionTime": ends}))
 
     def roll_back(self, instant):
         self.archive(instant)

@@ -68,6 +68,8 @@ def test_delta_tables():
     lake, sql = started()
     sql("CREATE TABLE ns.d (id BIGINT, name STRING) USING delta PARTITIONED BY (name)")
     sql("INSERT INTO ns.d VALUES (1, 'a')")
+    lake.tarn("table", "adopt", "ns.d", "--dry-run")
+    assert not lake.catalog.table_exists("ns.d")
     lake.tarn("table", "adopt", "ns.d")
     assert ids(lake.as_iceberg("d")) == ids(lake.as_delta("d")) == [1]
     lake.create("shown", ON).append(rows(5))

@@ -173,6 +173,10 @@ static status choose_schema(struct foreign_draft *draft, struct hive_value table
     write_spark_schema(table, &sparks);
     TRY(buf_finish(&sparks, "the schema of a table", draft->diag));
     *out = buf_view(&sparks);
+    if (str_is(*out, "{\"type\":\"struct\",\"fields\":[]}"))
+        return FAIL(draft->diag, ILLEGAL_ARGUMENT,
+                    "its entry has no columns, and Spark infers them from its files. Copy its rows "
+                    "into an Iceberg table");
     if (sparks.size > 0 && (has_provider(table, "parquet") ||
                             property_is_true(option_of(table, "respectSparkSchema"))))
         return OK;
