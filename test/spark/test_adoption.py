@@ -115,12 +115,12 @@ def write_history(hive, name, chance):
         hive.add_partition(door.partition(name, *values, location=folder))
 
 
-def compare_filters(lake, name, wanted):
+def compare_filters(duckdb, name, wanted):
     for column in (each.name for each in wanted.schema if not pa.types.is_nested(each.type)):
         nulls = wanted[column].null_count
         for test, count in ("IS NULL", nulls), ("IS NOT NULL", len(wanted) - nulls):
-            found = lake.sql(f"FROM lake.ns.{name} WHERE {column} {test}")
-            assert len(found) == count, (name, column, test)
+            found = duckdb.execute(f"SELECT 1 FROM lake.ns.{name} WHERE {column} {test}")
+            assert len(found.fetchall()) == count, (name, column, test)
 
 
 def test_random_old_tables():
@@ -131,7 +131,8 @@ def test_random_old_tables():
         write_history(hive, name, random.Random(seed))
         wanted = adopt_and_compare(lake, spark, name)
         assert len(wanted) >= 15
-        compare_filters(lake, name, wanted)
+        with lake.duckdb() as duckdb:
+            compare_filters(duckdb, name, wanted)
         lake.rewrite(name)
         assert lines(lake.sql(f"FROM lake.ns.{name}")) == lines(wanted), f"{name}, compacted"
     return f"{TABLES} tables"
@@ -189,16 +190,20 @@ def test_values_that_spark_fills_in():
 def test_files_of_hive_and_of_spark():
     lake, _ = door.shared()
     spark = Spark(lake).with_own_keys()
-    spark.rows("CREATE TABLE ns.mixed (Id INT, L ARRAY<STRUCT<A: INT>>, M MAP<STRING, ARRAY<INT>>, "
+    spark.rows("CREATE TABLE ns.mixed (Id INT, L ARRAY<STRUCT<A: INT, B: INT>>, M MAP<INT, INT>, "
                "D DECIMAL(5, 1)) STORED AS PARQUET")
     for setting in ("hive.convertMetastoreParquet = false", "hive.convertMetastoreParquet = true",
                     "parquet.writeLegacyFormat = true"):
         spark.rows(f"SET spark.sql.{setting}")
-        spark.rows("INSERT INTO ns.mixed VALUES (1, array(struct(2)), map('k', array(3)), 4.5)")
+        spark.rows("INSERT INTO ns.mixed VALUES (1, array(struct(2, 3)), map(4, 5), 4.5)")
     wanted = adopt_and_compare(lake, spark, "mixed")
     assert len(spark.rows("SELECT * FROM ice.ns.mixed WHERE id = 1")) == 3
     lake.rewrite("mixed")
     assert lines(lake.as_iceberg("mixed")) == lines(wanted)
+    spark.rows("CREATE TABLE ns.single (l ARRAY<STRUCT<a: INT>>) STORED AS PARQUET")
+    spark.rows("INSERT INTO ns.single VALUES (array(struct(1)))")
+    with refused("list of the old form"):
+        lake.tarn("table", "adopt", "ns.single")
 
 
 def test_times_in_milliseconds():
