@@ -131,7 +131,8 @@ def test_the_log_of_a_stream():
 def test_partition_times_get_a_warning():
     lake, hive = door.shared()
     create("timed", {}, keys="hour timestamp")
-    door.put(hive.add_partition(door.partition("timed", "2024-01-01 09:00:00")).sd.location, rows(1))
+    partition = hive.add_partition(door.partition("timed", "2024-01-01 09:00:00"))
+    door.put(partition.sd.location, rows(1))
     for flags in (["--dry-run"], []):
         assert "read as UTC" in lake.tarn("table", "adopt", "ns.timed", *flags, with_notes=True)
 
