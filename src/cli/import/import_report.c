@@ -3,6 +3,7 @@
  * import_report.c - prints the outcome of a plan, for people and for programs.
  */
 #include "cli/import/import.h"
+#include "table/hudi/follow.h"
 
 static const char *const outcome_names[IMPORT_OUTCOMES] = {
     [IMPORT_PENDING] = "not-tried",   [IMPORT_REGISTERED] = "registered",
@@ -116,6 +117,8 @@ struct str import_warning(struct arena *arena, const struct json *metadata)
     const struct json *schemas = json_get(metadata, "schemas");
     struct json_iter fields = json_iter(json_get(json_at(specs, json_size(specs) - 1), "fields"));
 
+    if (json_get(json_get(metadata, "properties"), HUDI_FOLLOWED) != NULL)
+        return STR(""); /* Its files have the values. */
     while (json_next(&fields, NULL, &field))
         for (struct json_iter iter =
                  json_iter(json_get(json_at(schemas, json_size(schemas) - 1), "fields"));

@@ -90,3 +90,6 @@ void foreign_update_property(const char *name, struct str value, struct buf *upd
 /* The table's name mapping; NULL: it has none. ILLEGAL_ARGUMENT. */
 status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
                           const struct json **out);
+/* Appends the update of FOREIGN_VECTORIZED, if a new file needs it. */
+void foreign_draft_update_reader(const struct foreign_draft *draft, const struct table *table,
+                                 struct buf *out);

@@ -237,7 +237,7 @@ static status check_fields(const struct check *check, const struct foreign_colum
                            const struct parquet_node *node)
 {
     struct foreign_mismatch mismatch = {.why = NULL};
-    if (check->columns->is_hive_style && node->is_repeated && node->child_count == 1)
+    if (node->is_repeated && node->child_count == 1)
         return refuse(check, &node->children[0],
                       "is the only field in a list of the old form, so DuckDB would read NULL. "
                       "Rewrite the file with lists of three levels");

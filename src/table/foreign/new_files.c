@@ -126,7 +126,7 @@ status foreign__flush_here(struct foreign_snapshot *snapshot)
                         "a deletion vector names a row that %.*s does not have",
                         STR_ARG(str_cut(one->file.path, 300)));
         if (!one->is_known) {
-            draft->needs_row_reader |= one->has_millis && draft->columns.is_hive_style;
+            draft->needs_row_reader |= one->has_millis;
             TRY(learn_names(snapshot, one));
             TRY(put_added(snapshot, &one->file));
         }

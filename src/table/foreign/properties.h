@@ -5,7 +5,7 @@
  */
 #define FOREIGN_NAME_MAPPING "schema.name-mapping.default"
 /* Iceberg's vectorized reader for Spark takes milliseconds in a dictionary for microseconds. So
- * this is "false" once a Hive or Hudi table has a file with such times. */
+ * this is "false" once a table has a file with such times. */
 #define FOREIGN_VECTORIZED "read.parquet.vectorization.enabled"
 /* The format from which a table was adopted: "hive" or "hudi". */
 #define FOREIGN_ADOPTED "adopted-from"

@@ -187,7 +187,8 @@ static status read_repeated(struct reader *reader, const struct column_element *
         return FAIL(reader->diag, INVALID, "column %.*s is not a valid list or map",
                     STR_ARG(element->name));
     const struct column_element *group = &reader->elements[reader->at++];
-    if (!group->is_repeated || group->child_count != (is_list ? 1 : 2))
+    if (!group->is_repeated || group->child_count != (is_list ? 1 : 2) ||
+        (is_list && (str_is(group->name, "array") || str_ends(group->name, STR("_tuple")))))
         return FAIL(reader->diag, UNSUPPORTED,
                     "column %.*s is a list in the old form of two levels", STR_ARG(element->name));
     out->kind = is_list ? COLUMN_LIST : COLUMN_MAP;
