@@ -39,18 +39,21 @@ def test_every_method_answers_a_call_without_arguments():
         hive.create_role(t.Role("readers"))
 
 
-class Expecting(t.AlterTableRequest):
-    """With the two fields that PyIceberg's structs lack."""
+def newer(request, *fields):
+    """Adds fields that PyIceberg's structs lack. Each is an id, a type, its details and a value."""
+    older = request.write
 
-    def write(self, out):
-        for number, text in ((10, "step"), (11, "0")):
-            out.writeFieldBegin("", TType.STRING, number)
-            out.writeString(text)
-        super().write(out)
+    def write(out):
+        for number, kind, details, value in fields:
+            out.writeFieldBegin("", kind, number)
+            out.writeFieldByTType(kind, value, details)
+        older(out)
+    request.write = write
+    return request
 
 
 def test_patterns_and_fields_of_requests():
-    lake, hive = door.shared()
+    hive = door.over_http(door.shared()[0].uri)
     hive.create_table(door.table("asked", "y int, c string", step="1"))
     like = 'hive_filter_field_tableName__ like "(?i)%s"'
     assert hive.get_table_names_by_filter("ns", like % "ASK.*", -1) == ["asked"]
@@ -58,9 +61,10 @@ def test_patterns_and_fields_of_requests():
         hive.get_table_names_by_filter("ns", like % "[a]sked", -1)
     with refused("does not understand ("):
         hive.get_tables("ns", "(a|b)sked")
-    change = Expecting(None, "ns", "asked", door.get(hive, "asked"))
+    change = newer(t.AlterTableRequest(None, "ns", "asked", door.get(hive, "asked")),
+                   (10, TType.STRING, "UTF8", "step"), (11, TType.STRING, "UTF8", "0"))
     with refused("has been modified"):
-        door.over_http(lake.uri).alter_table_req(change)
+        hive.alter_table_req(change)
     change.writeId = 5
     with refused("ACID"):
         hive.alter_table_req(change)
@@ -68,11 +72,11 @@ def test_patterns_and_fields_of_requests():
     parts = [door.partition("asked", y, c) for y in "12" for c in ("a/b", "c")]
     for each in parts:
         each.sd.cols, each.parameters = [], {"mine": "1"}
-    hive.add_partitions_req(t.AddPartitionsRequest(
-        "ns", "asked", parts, False, skipColumnSchemaForPartition=True,
-        partitionColSchema=door.storage().cols))
-    found, = hive.get_partitions_req(t.PartitionsRequest(
-        None, "ns", "asked", 1, excludeParamKeyPattern="transient%")).partitions
+    hive.add_partitions_req(newer(
+        t.AddPartitionsRequest("ns", "asked", parts, False),
+        (9, TType.LIST, (TType.STRUCT, [t.FieldSchema, None], False), door.storage().cols)))
+    found, = hive.get_partitions_req(newer(t.PartitionsRequest(None, "ns", "asked", 1),
+                                           (9, TType.STRING, "UTF8", "transient%"))).partitions
     assert (found.sd.cols, found.parameters) == (door.storage().cols, {"mine": "1"})
     spec, = hive.get_partitions_with_specs(t.GetPartitionsRequest(
         None, "ns", "asked", filterSpec=t.GetPartitionsFilterSpec(

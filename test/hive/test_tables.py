@@ -106,7 +106,7 @@ def test_on_s3_with_the_markers_of_hadoop():
         entry = door.get(hive, "a")
         entry.tableName = "b"
         hive.alter_table("ns", "a", entry)
-        assert keys() == ["b/", "b/y=2/f"]
+        assert keys() == ["b/", "b/y=2/", "b/y=2/f"]
         hive.drop_table("ns", "b", True)
         assert not keys()
 

@@ -201,7 +201,6 @@ def test_files_of_hive_and_of_spark():
     lake.rewrite("mixed")
     assert lines(lake.as_iceberg("mixed")) == lines(wanted)
     spark.rows("CREATE TABLE ns.single (l ARRAY<STRUCT<a: INT>>) STORED AS PARQUET")
-    files.write(f"{lake.root}/ns/single/_SUCCESS", b"")  # Spark needs the folder, also on S3.
     spark.rows("INSERT INTO ns.single VALUES (array(struct(1)))")
     with refused("list of the old form"):
         lake.tarn("table", "adopt", "ns.single")

@@ -49,6 +49,8 @@ struct hive_question hive_ask_about(const struct hive_import *self, struct hive_
                                     const char *method, struct arena *arena);
 struct hive_question hive_request_about(const struct hive_import *self, struct hive_link *link,
                                         const char *method, struct arena *arena);
+/* Writes a field with the environment by which tarn knows an import. */
+void hive_put_import_mark(struct buf *out, int id, bool overwrites);
 /* The one parameter in which a table or partition may differ. */
 static inline bool hive_is_change_time(struct str name)
 {

@@ -182,3 +182,14 @@ struct hive_question hive_request_about(const struct hive_import *self, struct h
     hive_put_text(&ask.out, 2, self->name);
     return ask;
 }
+
+void hive_put_import_mark(struct buf *out, int id, bool overwrites)
+{
+    hive_put_head(out, HIVE_STRUCT, id);
+    struct hive_items settings = hive_map_begin(out, 1);
+    hive_map_put(out, &settings, STR(HIVE_IMPORTED), STR("true"));
+    if (overwrites)
+        hive_map_put(out, &settings, STR(HIVE_OVERWRITE), STR("true"));
+    hive_items_end(out, settings);
+    hive_put_end(out);
+}

@@ -105,6 +105,7 @@ static status copy_batch(struct copy *copy, struct hive_iter *names)
     hive_items_end(&add.out, added);
     hive_put_number(&add.out, HIVE_BOOL, 4, true);  /* ifNotExists: an answer may have been lost */
     hive_put_number(&add.out, HIVE_BOOL, 5, false); /* needResult */
+    hive_put_import_mark(&add.out, 10, false);
     hive_put_end(&add.out);
     if (copy->writes && added.count > 0)
         TRY(hive_ask(&add, self->diag, &one));

@@ -94,13 +94,7 @@ static status put_table(struct hive_import *self, struct hive_value table, bool 
 
     hive_put_value(&ask.out, alters ? 3 : 1, table);
     /* Mark the table as imported, since the old Metastore may still use its files (H3). */
-    hive_put_head(&ask.out, HIVE_STRUCT, alters ? 4 : 2);
-    struct hive_items settings = hive_map_begin(&ask.out, 1);
-    hive_map_put(&ask.out, &settings, STR(HIVE_IMPORTED), STR("true"));
-    if (is_there)
-        hive_map_put(&ask.out, &settings, STR(HIVE_OVERWRITE), STR("true"));
-    hive_items_end(&ask.out, settings);
-    hive_put_end(&ask.out);
+    hive_put_import_mark(&ask.out, alters ? 4 : 2, is_there);
     status result = hive_ask(&ask, self->diag, &table);
     return !alters && ask.thrown == EXISTS_FIELD ? (status){STATUS_ALREADY_EXISTS} : result;
 }

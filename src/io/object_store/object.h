@@ -57,7 +57,9 @@ struct object_part {
 
 struct object_store;
 struct object_store_ops {
-    /* Creates a folder if the storage has folders, so that engines can write into it. */
+    /* Creates a folder if the storage has folders, so that engines can write into it. Only for S3
+     * and GCS, `folder` may end with a slash: they then get the empty object by which Hadoop knows
+     * a folder. */
     status (*prepare)(struct object_store *self, struct str folder, struct diag *diag);
     /* Removes a folder if it has nothing, or with `is_deep` nothing but empty folders. NULL: the
      * storage has no folders. */

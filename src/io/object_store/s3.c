@@ -22,8 +22,18 @@ static struct s3_store *of(struct object_store *self)
 
 static status s3_prepare(struct object_store *self, struct str folder, struct diag *diag)
 {
-    struct str key = {"", 0};
-    return s3__key(of(self), folder, diag, &key);
+    struct s3_call call = {.method = "PUT"};
+    struct transport_answer answer;
+    struct arena arena;
+    TRY(s3__key_or_marker(of(self), folder, diag, &call.key));
+    if (!str_ends(folder, STR("/")))
+        return OK;
+    arena_init(&arena, allocator_heap(), 16 << 20);
+    status result = s3__call(of(self), &call, &arena, diag, &answer);
+    if (is_ok(result) && answer.status_code != 200)
+        result = http_store_fail(&of(self)->profile, &answer, "write", folder, &arena, diag);
+    arena_deinit(&arena);
+    return result;
 }
 
 static status s3_sync(struct object_store *self, const struct str *locations, size_t count,
@@ -103,7 +113,7 @@ static status remove_one(struct s3_store *store, struct str location, struct are
 {
     struct transport_answer answer;
     struct s3_call call = {.method = "DELETE"};
-    TRY(s3__removed_key(store, location, diag, &call.key));
+    TRY(s3__key_or_marker(store, location, diag, &call.key));
     TRY(s3__call(store, &call, arena, diag, &answer));
     return http_store_removed(&store->profile, &answer, location, arena, diag);
 }

@@ -45,8 +45,8 @@ status s3__key(const struct s3_store *store, struct str location, struct diag *d
     return uri_key(store->root, &store->parts, location, diag, out);
 }
 
-status s3__removed_key(const struct s3_store *store, struct str location, struct diag *diag,
-                       struct str *out)
+status s3__key_or_marker(const struct s3_store *store, struct str location, struct diag *diag,
+                         struct str *out)
 {
     bool is_marker = str_ends(location, STR("/"));
     location.size -= is_marker;

@@ -58,9 +58,9 @@ status s3__call(struct s3_store *store, const struct s3_call *call, struct arena
                 struct diag *diag, struct transport_answer *out);
 status s3__key(const struct s3_store *store, struct str location, struct diag *diag,
                struct str *out);
-/* The same for an object to remove, which may be the marker of a folder: it ends with a slash. */
-status s3__removed_key(const struct s3_store *store, struct str location, struct diag *diag,
-                       struct str *out);
+/* The same for an object that may be the marker of a folder: it ends with a slash. */
+status s3__key_or_marker(const struct s3_store *store, struct str location, struct diag *diag,
+                         struct str *out);
 /* A vendor header of an answer. */
 struct str s3__vendor_get(const struct s3_store *store, const struct transport_answer *answer,
                           const char *name);

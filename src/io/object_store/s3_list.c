@@ -161,7 +161,7 @@ static status remove_body(const struct s3_store *store, const struct str *locati
                        "<Quiet>true</Quiet>"));
     for (size_t i = 0; i < count; i++) {
         struct str key = {"", 0};
-        TRY(s3__removed_key(store, locations[i], diag, &key));
+        TRY(s3__key_or_marker(store, locations[i], diag, &key));
         buf_str(&body, STR("<Object><Key>"));
         xml_escape(&body, key);
         buf_str(&body, STR("</Key></Object>"));

@@ -3,9 +3,10 @@
  * folders.c - the folders of Hive tables, which engines leave to the Metastore: how their locations
  * compare, and what they hold.
  */
+#include "io/net/parallel.h"
 #include "server/api/hive/hive_call.h"
 
-enum { RESULT_BYTES = 1 << 20 };
+enum { RESULT_BYTES = 1 << 20, THREADS = 16 };
 
 status hive__spell(struct hive_call *self, struct str location, struct str *out)
 {
@@ -49,20 +50,50 @@ status hive__store(struct hive_call *self, struct object_store **out)
     return stores_get(self->call.api->stores, &self->warehouse, self->diag, out);
 }
 
-void hive__make_folder(struct hive_call *self, struct str folder)
-{
+struct making {
     struct object_store *store;
+    struct buf folders;
+};
 
-    folder = hive__place(self, folder);
-    if (folder.data == NULL || str_eq(folder, self->warehouse.location) || hive__is_rehearsal(self))
+static status make_one(void *user, size_t index, struct diag *diag)
+{
+    const struct making *making = user;
+
+    return making->store->ops->prepare(making->store, BUF_ITEMS(making->folders, struct str)[index],
+                                       diag);
+}
+
+/* Without Hadoop's marker, Spark's first insert into a table on S3 fails. A database needs none. */
+void hive__make_folders(struct hive_call *self, const struct catalog_hive_change *changes,
+                        size_t count)
+{
+    bool marks = self->table.name.size > 0 && !hive__is_import(self) &&
+                 (str_starts(self->warehouse.location, STR("s3:")) ||
+                  str_starts(self->warehouse.location, STR("gs:")));
+    struct making making = {.folders = hive__buf(self)};
+
+    for (size_t i = 0; i < count && !hive__is_rehearsal(self); i++) {
+        struct str folder = hive__place(self, changes[i].location);
+        if (folder.size <= self->warehouse.location.size)
+            continue;
+        folder = marks ? arena_printf(self->arena, "%.*s/", STR_ARG(folder)) : folder;
+        buf_append(&making.folders, &folder, sizeof(folder));
+    }
+    if (making.folders.size == 0)
         return;
-    status made = hive__store(self, &store);
+    status made = hive__store(self, &making.store);
     if (is_ok(made))
-        made = store->ops->prepare(store, folder, self->diag);
+        made = parallel_run(marks ? THREADS : 1, BUF_COUNT(making.folders, struct str), make_one,
+                            &making, self->diag);
     if (!is_ok(made))
         LOG(self->call.api->log, WARN, "table.folder.failed", "a folder could not be made",
-            TEXT("folder", folder), CSTR("why", diag_message(self->diag, made.code)));
+            TEXT("folder", changes->location), CSTR("why", diag_message(self->diag, made.code)));
     diag_reset(self->diag);
+}
+
+void hive__make_folder(struct hive_call *self, struct str folder)
+{
+    hive__make_folders(self, &(struct catalog_hive_change){.location = folder}, 1);
 }
 
 void hive__remove_folder(struct hive_call *self, struct str folder)

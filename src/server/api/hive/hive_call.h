@@ -169,6 +169,9 @@ bool hive__is_same(struct hive_call *self, struct str a, struct str b);
 bool hive__is_inside(struct str location, struct str folder);
 /* Makes a folder, if it lies in the warehouse. A failure is only logged. */
 void hive__make_folder(struct hive_call *self, struct str folder);
+/* The same for the locations of partitions. */
+void hive__make_folders(struct hive_call *self, const struct catalog_hive_change *changes,
+                        size_t count);
 /* Removes one that has nothing at all. */
 void hive__remove_folder(struct hive_call *self, struct str folder);
 status hive__store(struct hive_call *self, struct object_store **out);

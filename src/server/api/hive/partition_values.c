@@ -73,6 +73,7 @@ status hive__get_partition_values(struct hive_call *self)
         return FAIL(self->diag, INVALID,
                     "tarn sorts partition values only by the names of their partitions: leave "
                     "partitionOrder out");
+    self->thrown = 'M';
     TRY(hive__take_names(self));
     self->thrown =
         self->table.database.size > 0 && self->table.name.size > 0 ? 'M' : 0; /* as Hive */

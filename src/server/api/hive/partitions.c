@@ -106,10 +106,6 @@ static status put(struct hive_call *self, struct changes *changes,
         return FAIL(self->diag, INVALID, "The partition cannot be stored: %s", defect);
     if (change.location.size == 0)
         TRY(hive__spell(self, hive_text(storage, STORAGE_LOCATION), &change.location));
-    if (change.location.size > 0 && change.location.data[0] != '/' &&
-        str_find(change.location, ':') < 0 && !str_eq(change.location, change.before))
-        return FAIL(self->diag, INVALID, "The location of a partition must be absolute: %.*s",
-                    STR_ARG(str_cut(change.location, 200)));
     if (is_view && change.location.size > 0)
         return FAIL(self->diag, INVALID, "Cannot specify location for a view partition");
     if (change.location.size == 0 && change.before.data != NULL)
@@ -229,6 +225,7 @@ static status finish_adding(struct hive_call *self, const struct changes *change
     struct hive_items list = {0};
 
     TRY(submit(self, changes));
+    hive__make_folders(self, items_of(changes), count_of(changes));
     if (is_single)
         hive_put_head(&self->out, HIVE_STRUCT, self->result);
     else if (has_list)
@@ -237,7 +234,6 @@ static status finish_adding(struct hive_call *self, const struct changes *change
         hive_put_number(&self->out, HIVE_I32, self->result, (int64_t)count_of(changes));
     for (; list.count < count_of(changes); list.count++) {
         const struct catalog_hive_change *change = &items_of(changes)[list.count];
-        hive__make_folder(self, change->location);
         if (!is_single && !has_list)
             continue;
         struct buf fields = hive__buf(self);
@@ -318,6 +314,13 @@ status hive__add_partition_specs(struct hive_call *self)
         struct hive_iter iter =
             hive_iter(hive_field(hive_field(spec, SPEC_LIST, HIVE_STRUCT), 1, HIVE_LIST));
         for (; iter.item_type == HIVE_STRUCT && hive_next(&iter, &part); list.count++) {
+            if (shared.type != HIVE_ABSENT ||
+                !str_eq_nocase(hive_text(spec, SPEC_DATABASE),
+                               hive_text(part, PARTITION_DATABASE)) ||
+                !str_eq_nocase(hive_text(spec, SPEC_TABLE), hive_text(part, PARTITION_TABLE)))
+                return FAIL(
+                    self->diag, INVALID,
+                    "A PartitionSpec has one list, with partitions of the table that it names");
             hive_put_text(&all, PARTITION_CATALOG, hive_text(spec, SPEC_CATALOG));
             buf_str(&all, part.bytes);
         }

@@ -195,5 +195,9 @@ status hive__truncate(struct hive_call *self)
     for (size_t i = 0; i < count; i++)
         TRY(hive__plan_truncation(self, hive->change_count > 0 ? hive->changes[i].before : location,
                                   &hive->left[i]));
-    return count == 0 ? OK : hive__submit_drop(self, &request, hive->left, count);
+    if (count > 0)
+        TRY(hive__submit_drop(self, &request, hive->left, count));
+    hive__make_folder(self, location);
+    hive__make_folders(self, hive->changes, hive->change_count);
+    return OK;
 }
