@@ -17,6 +17,8 @@ world_sim_sources = files('world_access.c', 'world_access_command.c', 'world_acc
   'world_keyspace.c', 'world_keyspace_client.c', 'world_keyspace_judge.c', 'world_keyspace_watch.c',
   'world_removal.c',
   'world_delta.c', 'world_delta_judge.c', '../test/support/memory_store.c',
+  'world_hive.c', 'world_hive_command.c', 'world_hive_judge.c', 'world_hive_model.c',
+  'world_hive_read.c',
   'world_jobs.c', 'world_jobs_judge.c',
   'world_judge.c', 'world_members.c', 'world_model.c',
   'world_node.c', 'world_run.c', 'world_streams.c', 'world_streams_judge.c',

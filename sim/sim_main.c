@@ -61,6 +61,7 @@ struct arguments {
     bool require_rare;
     bool derive;
     bool only_keys;
+    bool only_hive;
     uint64_t seeds[SEEDS_MAX]; /* from --seeds FILE: these first */
     size_t seed_count;
 };
@@ -87,13 +88,14 @@ static int usage(void)
         stderr,
         "usage: tarn-sim [--core|--world] [--seed S] [--runs N] [--jobs J] [--minutes M]\n"
         "                [--seconds S] [--commit HASH [--derive]] [--seeds FILE] [--require-rare]\n"
-        "                [--trace] [--quiet] [--events FILE] [--keys]\n"
+        "                [--trace] [--quiet] [--events FILE] [--keys] [--hive]\n"
         "  --seed S      seeds S, S + 1, ... (alone: only S); else drawn from chance\n"
         "                from chance\n"
         "  --seeds FILE  first the seeds in FILE: lines `core|world SEED what it found`\n"
         "  --events FILE  small runs, and what happened in them, for model/trace (core, one "
         "process)\n"
         "  --keys        skip the seeds without watchers, leases and locks (world)\n"
+        "  --hive        skip the seeds without Hive tables (world)\n"
         "  --require-rare  fail when a state of sim/rare.def was never reached\n");
     return 2;
 }
@@ -155,6 +157,8 @@ static bool flag(const char *name, struct arguments *arguments)
         arguments->quiet = true;
     else if (str_is(given, "--keys"))
         arguments->only_keys = true;
+    else if (str_is(given, "--hive"))
+        arguments->only_hive = true;
     else if (str_is(given, "--derive"))
         arguments->derive = true;
     else if (str_is(given, "--require-rare"))
@@ -226,7 +230,8 @@ static void run_one(const struct arguments *arguments, uint64_t number, struct w
     struct sim_options options = {.seed = worker->seed,
                                   .trace = arguments->trace,
                                   .events = arguments->events,
-                                  .only_keys = arguments->only_keys};
+                                  .only_keys = arguments->only_keys,
+                                  .only_hive = arguments->only_hive};
     struct sim_result result;
     struct sim_result again;
     arguments->run(&options, &result);

@@ -11,6 +11,7 @@
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
 #include "sim/world_delta.h"
+#include "sim/world_hive.h"
 #include "sim/world_jobs.h"
 #include "sim/world_keyspace.h"
 #include "sim/world_removal.h"
@@ -68,6 +69,8 @@ static status apply(struct command *command, struct command_context *context)
         return world_delta_apply(command, context);
     if (operation->kind == WORLD_REMOVAL)
         return world_removal_apply(command, context);
+    if (operation->kind == WORLD_HIVE)
+        return world_hive_apply(command, context);
     if (operation->kind > WORLD_APPEND)
         return world_jobs_apply(operation, &context->jobs);
     if (operation->kind == WORLD_APPEND)
@@ -137,6 +140,8 @@ static void settle(struct world_operation *operation, status result)
             world_delta_settled(operation, result);
         else if (!world->is_over && operation->kind == WORLD_REMOVAL)
             world_removal_settled(operation, result);
+        else if (!world->is_over && operation->kind == WORLD_HIVE)
+            world_hive_settled(operation, result);
         else if (!world->is_over)
             world_jobs_settled(operation, result);
     } else if (operation->kind == WORLD_APPEND) {
@@ -246,6 +251,8 @@ static void submit(struct world *world, struct world_node *node, struct world_op
     operation->proposal.command.fence = world_jobs_fence(operation);
     if (operation->kind == WORLD_STREAMS)
         world_streams_prepare(operation);
+    if (operation->kind == WORLD_HIVE)
+        world_hive_prepare(operation);
     if (replica_admit(node->replica, &others))
         replica_submit(node->replica, task);
     else
@@ -397,6 +404,8 @@ void world_client_turn(struct world *world)
             world_delta_turn(world, node);
         else if (world_removal_wants_turn(world))
             world_removal_turn(world, node);
+        else if (world_hive_wants_turn(world))
+            world_hive_turn(world, node);
         else if (world_access_wants_turn(world))
             world_access_turn(world, node);
         else if (world_keyspace_wants_turn(world))

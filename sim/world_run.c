@@ -7,6 +7,7 @@
 #include "sim/world_access.h"
 #include "sim/world_catalog.h"
 #include "sim/world_delta.h"
+#include "sim/world_hive.h"
 #include "sim/world_jobs.h"
 #include "sim/world_keyspace.h"
 #include "sim/world_removal.h"
@@ -234,6 +235,7 @@ static void play(struct world *world)
     world_jobs_finish(world);
     world_streams_finish(world);
     world_delta_finish(world);
+    world_hive_finish(world);
     world_keyspace_finish(world);
     judge(world);
 }
@@ -261,6 +263,7 @@ static void end(struct world *world)
     world_streams_destroy(world);
     world_delta_destroy(world);
     world_removal_destroy(world);
+    world_hive_destroy(world);
     world_access_destroy(world);
     world_keyspace_destroy(world);
     sim_queue_deinit(&world->queue);
@@ -288,7 +291,9 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
         world_streams_create(world);
         world_delta_create(world);
         world_removal_create(world);
-        if (world->keyspace != NULL || !options->only_keys)
+        world_hive_create(world);
+        if ((world->keyspace != NULL || !options->only_keys) &&
+            (world->hive != NULL || !options->only_hive))
             play(world);
     }
     end(world);

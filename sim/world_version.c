@@ -7,6 +7,7 @@
  * newest program, the cluster's version rises.
  */
 #include "sim/world.h"
+#include "sim/world_hive.h"
 #include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
@@ -25,6 +26,8 @@ static bool is_old(const struct world_node *node)
 static uint32_t any_wire(struct world *world)
 {
     uint32_t oldest = world->access != NULL || world->keyspace != NULL ? WIRE_VERSION_PULSE : 1;
+    if (world->hive != NULL)
+        return world_hive_any_wire(world);
     if (world_chance(world, 1, 2))
         return WIRE_VERSION_PULSE;
     return oldest + (uint32_t)prng_below(&world->prng, WIRE_VERSION_MAX - oldest + 1);

@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * world_hive_model.c - the rules of docs/hive.md over plain values. It calls nothing of the
+ * catalog. A table holds its partitions and statistics, so here they cannot part from it.
+ */
+#include "sim/world_hive_internal.h"
+
+/* The cluster versions as docs/hive.md promises them, not as the catalog's constants have them. */
+enum { WITH_TABLES = 8, WITH_LEFTOVERS = 11, WITH_UNDROP = 12 };
+
+/* Whether another table than `id` lies in the folder. */
+static bool is_used(const struct hive_model *model, uint32_t folder, uint32_t id, bool by_iceberg)
+{
+    for (size_t i = 0; i < HIVE_NAMES; i++) {
+        const struct hive_table *other = &model->shown.named[i];
+        if (other->id != 0 && other->id != id && other->folder == folder &&
+            (other->is_iceberg || !by_iceberg))
+            return true;
+    }
+    return false;
+}
+
+static bool is_free(const struct hive_model *model, uint32_t folder, uint32_t id)
+{
+    return !is_used(model, folder, id, false) && model->shown.leftovers[folder].ticket == 0;
+}
+
+static int32_t create(struct hive_model *model, const struct hive_wish *wish, uint32_t id)
+{
+    bool is_iceberg = wish->verb == HIVE_CREATE_ICEBERG;
+    if (!is_iceberg && model->shown.cluster_version < WITH_TABLES)
+        return STATUS_UNSUPPORTED;
+    if (model->shown.named[wish->name].id != 0)
+        return STATUS_ALREADY_EXISTS;
+    if (!is_iceberg && model->shown.leftovers[wish->folder].ticket != 0)
+        return STATUS_COMMIT_FAILED;
+    if (is_iceberg ? !is_free(model, wish->folder, 0) : is_used(model, wish->folder, 0, true))
+        return STATUS_ILLEGAL_ARGUMENT;
+    model->shown.named[wish->name] =
+        (struct hive_table){id, is_iceberg, !is_iceberg && wish->is_managed, .folder = wish->folder,
+                            .mark = is_iceberg ? 0 : wish->mark};
+    model->last_user[wish->folder] = id;
+    return STATUS_OK;
+}
+
+static int32_t rename_table(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_table *named = model->shown.named;
+    if (named[wish->new_name].id != 0)
+        return STATUS_ALREADY_EXISTS;
+    named[wish->new_name] = named[wish->name];
+    named[wish->name] = (struct hive_table){0};
+    return STATUS_OK;
+}
+
+/* --- drops --- */
+
+/* The table's files are deleted only if no other table lies in its folder. */
+static void leave(struct hive_model *model, const struct hive_table *table, bool with_files,
+                  struct hive_leftover leftover)
+{
+    if (!with_files || is_used(model, table->folder, table->id, false))
+        model->last_user[table->folder] = table->id;
+    else if (model->shown.cluster_version >= WITH_LEFTOVERS)
+        model->shown.leftovers[table->folder] = leftover;
+}
+
+/* The files stay if another table has used the folder since the drop. */
+static void purge(struct hive_model *model, const struct hive_table *table)
+{
+    if (is_free(model, table->folder, table->id) && model->last_user[table->folder] == table->id)
+        model->shown.leftovers[table->folder] =
+            (struct hive_leftover){table->id, CATALOG_LEFTOVER_DROPPED, table->id};
+}
+
+static void keep_dropped(struct hive_model *model, struct hive_dropped dropped)
+{
+    size_t at = HIVE_DROPPED_MAX - 1;
+    ASSERT(model->shown.dropped[at] == 0);
+    for (; at > 0; at--) {
+        uint32_t before = model->shown.dropped[at - 1];
+        if (before != 0 && before < dropped.table.id)
+            break;
+        model->shown.dropped[at] = before;
+        model->dropped[at] = model->dropped[at - 1];
+    }
+    model->shown.dropped[at] = dropped.table.id;
+    model->dropped[at] = dropped;
+}
+
+static int32_t drop(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_table table = model->shown.named[wish->name];
+    bool has_undrop = model->shown.cluster_version >= WITH_UNDROP;
+    bool deletes_now = wish->with_files && wish->verb == HIVE_DROP;
+    bool purges = wish->with_files && !deletes_now;
+    if (table.is_protected && !wish->forces && !table.is_iceberg)
+        return STATUS_PROTECTED;
+    model->shown.named[wish->name] = (struct hive_table){0};
+    if (table.is_iceberg) /* Its drop is always forced, and keeps the files. */
+        return STATUS_OK;
+    if (purges && !table.is_managed)
+        return STATUS_ILLEGAL_ARGUMENT;
+    if (purges && !has_undrop)
+        return STATUS_UNSUPPORTED;
+    leave(model, &table, deletes_now,
+          (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_DROPPED, table.id});
+    if (has_undrop && model->keeps_dropped && !wish->forces && !deletes_now)
+        keep_dropped(model, (struct hive_dropped){table, wish->name, purges});
+    else if (purges)
+        purge(model, &table);
+    return STATUS_OK;
+}
+
+static bool take_dropped(struct hive_model *model, uint32_t id, struct hive_dropped *out)
+{
+    size_t at = 0;
+    while (at < HIVE_DROPPED_MAX && model->shown.dropped[at] != id)
+        at++;
+    if (at == HIVE_DROPPED_MAX)
+        return false;
+    *out = model->dropped[at];
+    for (; at + 1 < HIVE_DROPPED_MAX; at++) {
+        model->shown.dropped[at] = model->shown.dropped[at + 1];
+        model->dropped[at] = model->dropped[at + 1];
+    }
+    model->shown.dropped[at] = 0;
+    return true;
+}
+
+static int32_t end_drop(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_dropped dropped;
+    if (!take_dropped(model, wish->id, &dropped))
+        return STATUS_NOT_FOUND;
+    if (wish->verb == HIVE_EXPIRE) {
+        if (dropped.purges)
+            purge(model, &dropped.table);
+        return STATUS_OK;
+    }
+    struct hive_table *named = &model->shown.named[wish->name];
+    if (named->id != 0 || !is_free(model, dropped.table.folder, wish->id))
+        return STATUS_ALREADY_EXISTS;
+    *named = dropped.table;
+    named->version++;
+    model->last_user[named->folder] = named->id;
+    return STATUS_OK;
+}
+
+/* --- changes of a table that the client has seen --- */
+
+static int32_t alter(struct hive_table *table, const struct hive_wish *wish)
+{
+    if (table->mark != wish->seen.mark || table->folder != wish->seen.folder ||
+        (wish->checks_version && table->version != wish->seen.version))
+        return STATUS_COMMIT_FAILED;
+    table->mark = wish->mark;
+    table->version++;
+    return STATUS_OK;
+}
+
+static int32_t move(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_table *table = &model->shown.named[wish->new_name];
+    struct hive_leftover *copies = &model->shown.leftovers[wish->folder];
+    int32_t code = rename_table(model, wish);
+    if (code != STATUS_OK || (code = alter(table, wish)) != STATUS_OK)
+        return code;
+    if (copies->ticket != wish->ticket || copies->kind != CATALOG_LEFTOVER_COPYING)
+        return STATUS_ILLEGAL_ARGUMENT;
+    *copies = (struct hive_leftover){0};
+    leave(model, table, true,
+          (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_MOVED, table->id});
+    table->folder = wish->folder;
+    model->last_user[table->folder] = table->id;
+    return STATUS_OK;
+}
+
+static int32_t batch(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_table *table = &model->shown.named[wish->name];
+    uint32_t inherited = 0;
+    if (table->folder != wish->seen.folder ||
+        (wish->checks_version && table->version != wish->seen.version))
+        return STATUS_COMMIT_FAILED;
+    for (uint32_t i = 0; i < HIVE_PARTITIONS; i++) {
+        bool is_removed = hive_has(wish->removed, i), is_added = hive_has(wish->added, i);
+        if (!is_removed && !is_added)
+            continue;
+        if ((table->partitions[i] != 0) != is_removed ||
+            (!is_removed && model->shown.leftovers[table->folder].ticket != 0))
+            return STATUS_COMMIT_FAILED;
+        table->partitions[i] = is_added ? wish->mark : 0;
+        if (!is_added) {
+            inherited = table->statistics[i];
+            table->statistics[i] = 0;
+        }
+    }
+    if (wish->has_heir)
+        table->statistics[__builtin_ctz(wish->added)] = inherited;
+    table->version++;
+    return STATUS_OK;
+}
+
+static int32_t analyze(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_table *table = &model->shown.named[wish->name];
+    if (model->shown.cluster_version < WITH_UNDROP)
+        return STATUS_UNSUPPORTED;
+    for (uint32_t i = 0; i <= HIVE_PARTITIONS; i++) {
+        if (!hive_has(wish->analyzed, i))
+            continue;
+        if (i < HIVE_PARTITIONS && table->partitions[i] == 0)
+            return STATUS_NOT_FOUND;
+        table->statistics[i] = wish->mark;
+    }
+    return STATUS_OK;
+}
+
+/* --- the rest --- */
+
+static int32_t protect(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_table *table = &model->shown.named[wish->name];
+    if (table->id == 0)
+        return STATUS_NO_SUCH_TABLE;
+    if (wish->protects && !table->is_iceberg && model->shown.cluster_version < WITH_UNDROP)
+        return STATUS_UNSUPPORTED;
+    table->is_protected = wish->protects;
+    return STATUS_OK;
+}
+
+static int32_t change_function(struct hive_model *model, const struct hive_wish *wish)
+{
+    uint32_t *functions = model->shown.functions;
+    if (model->shown.cluster_version < WITH_UNDROP)
+        return STATUS_UNSUPPORTED;
+    if (wish->old_function < HIVE_FUNCTIONS) {
+        if (functions[wish->old_function] == 0)
+            return STATUS_NOT_FOUND;
+        functions[wish->old_function] = 0;
+    }
+    if (wish->new_function < HIVE_FUNCTIONS) {
+        if (functions[wish->new_function] != 0)
+            return STATUS_ALREADY_EXISTS;
+        functions[wish->new_function] = wish->mark;
+    }
+    return STATUS_OK;
+}
+
+static int32_t step_leftover(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_leftover *leftover = &model->shown.leftovers[wish->folder];
+    if (wish->verb == HIVE_RESERVE) {
+        if (!is_free(model, wish->folder, wish->seen.id) ||
+            model->shown.leftovers[wish->seen.folder].ticket != 0)
+            return STATUS_ILLEGAL_ARGUMENT;
+        if (model->shown.cluster_version >= WITH_LEFTOVERS)
+            *leftover = (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_COPYING, wish->seen.id};
+    } else if (leftover->ticket == wish->ticket && wish->verb == HIVE_END) {
+        *leftover = (struct hive_leftover){0};
+    } else if (leftover->ticket == wish->ticket && leftover->kind == CATALOG_LEFTOVER_COPYING) {
+        leftover->kind = CATALOG_LEFTOVER_ABANDONED;
+    }
+    return STATUS_OK;
+}
+
+static int32_t set_up(struct hive_model *model, const struct hive_wish *wish)
+{
+    if (model->shown.is_set_up)
+        return STATUS_ALREADY_EXISTS;
+    model->shown.is_set_up = true;
+    model->keeps_dropped = wish->keeps_dropped;
+    return STATUS_OK;
+}
+
+int32_t hive_model_step(struct hive_model *model, const struct hive_wish *wish, uint32_t new_id)
+{
+    struct hive_table *table = &model->shown.named[wish->name];
+    bool is_visible = table->id != 0 && (table->is_iceberg || wish->knows_hive);
+    if (wish->verb >= HIVE_ALTER && table->id != wish->seen.id)
+        return STATUS_COMMIT_FAILED;
+    switch (wish->verb) {
+    case HIVE_SET_UP: return set_up(model, wish);
+    case HIVE_CREATE:
+    case HIVE_CREATE_ICEBERG: return create(model, wish, new_id);
+    case HIVE_REST_RENAME: return is_visible ? rename_table(model, wish) : STATUS_NO_SUCH_TABLE;
+    case HIVE_REST_DROP: return is_visible ? drop(model, wish) : STATUS_NO_SUCH_TABLE;
+    case HIVE_PROTECT: return protect(model, wish);
+    case HIVE_UNDROP:
+    case HIVE_EXPIRE: return end_drop(model, wish);
+    case HIVE_FUNCTION: return change_function(model, wish);
+    case HIVE_RESERVE:
+    case HIVE_TAKE:
+    case HIVE_END: return step_leftover(model, wish);
+    case HIVE_SWEEP: break;
+    case HIVE_ALTER: return alter(table, wish);
+    case HIVE_RENAME: return rename_table(model, wish);
+    case HIVE_MOVE: return move(model, wish);
+    case HIVE_DROP:
+        return table->mark == wish->seen.mark && table->folder == wish->seen.folder
+                   ? drop(model, wish)
+                   : STATUS_COMMIT_FAILED;
+    case HIVE_BATCH: return batch(model, wish);
+    case HIVE_STATISTICS: return analyze(model, wish);
+    }
+    return STATUS_OK;
+}
