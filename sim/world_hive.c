@@ -17,6 +17,9 @@ void world_hive_create(struct world *world)
         return;
     struct world_hive *hive = world->hive = mem_zalloc(sizeof(*hive));
     ASSERT(hive != NULL);
+    hive->folders = prng_chance(&prng, 1, 3) ? 2 : HIVE_FOLDERS;
+    hive->names = hive->folders == HIVE_FOLDERS ? HIVE_NAMES : 2;
+    hive->is_calm = hive->folders == HIVE_FOLDERS && prng_chance(&prng, 2, 3);
     hive->prng = prng;
     hive->states =
         mem_zalloc((1 + HIVE_ATTEMPTS_MAX + CLUSTER_VERSION_NEWEST) * sizeof(*hive->states));
@@ -25,6 +28,7 @@ void world_hive_create(struct world *world)
     arena_init(&hive->scratch, allocator_heap(), 8 << 20);
     if (!is_ok(kv_overlay_create(&hive->row_arena, NULL, NULL, &hive->rows)))
         ASSERT(false);
+    world->client_ns = u64_min(world->client_ns, 12 * MS);
     world->snapshot_bytes *= 4; /* its entries are larger */
 }
 
@@ -152,7 +156,7 @@ static uint32_t other_name(struct world_hive *hive, const struct hive_picture *s
 {
     uint32_t name = own;
     for (int i = 0; i < 3 && (name == own || seen->named[name].id != 0); i++)
-        name = (own + 1 + below(hive, HIVE_NAMES - 1)) % HIVE_NAMES;
+        name = (own + 1 + below(hive, hive->names - 1)) % hive->names;
     return name;
 }
 
@@ -184,6 +188,9 @@ static void wish_for(struct world_hive *hive, const struct hive_picture *seen,
     } else {
         wish_for_table(hive, wish);
     }
+    if (hive->is_calm && (wish->verb == HIVE_DROP || wish->verb == HIVE_REST_DROP) &&
+        !wish->seen.is_iceberg && !one_in(hive, 3))
+        wish->verb = HIVE_REST_RENAME;
     wish->new_name = other_name(hive, seen, wish->name);
 }
 
@@ -208,8 +215,8 @@ void world_hive_turn(struct world *world, struct world_node *node)
     } else if (!seen.is_set_up) {
         wish.keeps_dropped = !one_in(hive, 6);
     } else {
-        wish.name = below(hive, HIVE_NAMES);
-        wish.folder = below(hive, HIVE_FOLDERS);
+        wish.name = below(hive, hive->names);
+        wish.folder = below(hive, hive->folders);
         wish.seen = seen.named[wish.name];
         wish_for(hive, &seen, &wish);
     }

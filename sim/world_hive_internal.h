@@ -43,10 +43,12 @@ struct hive_model {
     struct hive_picture shown;
     struct hive_dropped {
         struct hive_table table;
-        uint32_t name, purges;
-    } dropped[HIVE_DROPPED_MAX];      /* in the order of shown.dropped */
-    uint32_t last_user[HIVE_FOLDERS]; /* the last table that has come to the folder or left it */
-    uint32_t keeps_dropped;           /* the warehouse has an undrop time */
+        uint32_t name, purges, dropped_ms;
+    } dropped[HIVE_DROPPED_MAX]; /* in the order of shown.dropped */
+    /* When a Hive table last left its files in the folder; 0: another has come since. */
+    uint32_t kept_ms[HIVE_FOLDERS];
+    uint32_t now_ms;        /* of the newest entry; only its equality counts */
+    uint32_t keeps_dropped; /* the warehouse has an undrop time */
 };
 
 enum hive_verb {
@@ -95,6 +97,8 @@ struct hive_attempt {
 
 struct world_hive {
     struct prng prng;
+    uint32_t names, folders; /* how many are used */
+    bool is_calm;            /* drops are rare, so tables live long enough to fill */
     struct hive_attempt attempts[HIVE_ATTEMPTS_MAX];
     size_t attempt_count;
     const struct hive_attempt *to_repeat; /* NULL: none */

@@ -84,7 +84,8 @@ static void count_change(struct world *world, const struct hive_attempt *attempt
             after->dropped[i].name == wish->name && is_filled(&after->dropped[i].table);
 }
 
-static void judge_entry(struct world *world, struct hive_attempt *attempt, uint64_t index)
+static void judge_entry(struct world *world, struct hive_attempt *attempt, uint64_t index,
+                        hlc_stamp stamp)
 {
     struct world_hive *hive = world->hive;
     struct hive_picture shown;
@@ -95,6 +96,7 @@ static void judge_entry(struct world *world, struct hive_attempt *attempt, uint6
     /* The catalog chooses the id of a new table. All that counts is that it is new. */
     uint32_t id = shown.named[attempt->wish.name].id;
     struct hive_model *model = next_state(hive);
+    model->now_ms = (uint32_t)hlc_ms(stamp);
     int32_t code = hive_model_step(model, &attempt->wish, id);
     if (code != STATUS_OK)
         FAIL_AT(attempt, "hive-H1", "it is entry %" PRIu64 ", and must be refused with %s", index,
@@ -125,7 +127,7 @@ void world_hive_committed(struct world *world, uint64_t index, struct kv_payload
         return;
     memcpy(&number, payload.trace.bytes + 1, sizeof(number));
     ASSERT(number < hive->attempt_count);
-    judge_entry(world, &hive->attempts[number], index);
+    judge_entry(world, &hive->attempts[number], index, payload.stamp);
 }
 
 /* --- answers --- */

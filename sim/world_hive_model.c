@@ -39,7 +39,9 @@ static int32_t create(struct hive_model *model, const struct hive_wish *wish, ui
     model->shown.named[wish->name] =
         (struct hive_table){id, is_iceberg, !is_iceberg && wish->is_managed, .folder = wish->folder,
                             .mark = is_iceberg ? 0 : wish->mark};
-    model->last_user[wish->folder] = id;
+    /* An Iceberg table that has come and gone does not keep a purge from the folder. */
+    if (!is_iceberg)
+        model->kept_ms[wish->folder] = 0;
     return STATUS_OK;
 }
 
@@ -60,15 +62,16 @@ static void leave(struct hive_model *model, const struct hive_table *table, bool
                   struct hive_leftover leftover)
 {
     if (!with_files || is_used(model, table->folder, table->id, false))
-        model->last_user[table->folder] = table->id;
+        model->kept_ms[table->folder] = model->now_ms;
     else if (model->shown.cluster_version >= WITH_LEFTOVERS)
         model->shown.leftovers[table->folder] = leftover;
 }
 
-/* The files stay if another table has used the folder since the drop. */
-static void purge(struct hive_model *model, const struct hive_table *table)
+/* The files stay if another Hive table has used the folder since the drop. Two drops in one
+ * millisecond count as simultaneous. */
+static void purge(struct hive_model *model, const struct hive_table *table, uint32_t dropped_ms)
 {
-    if (is_free(model, table->folder, table->id) && model->last_user[table->folder] == table->id)
+    if (is_free(model, table->folder, table->id) && model->kept_ms[table->folder] == dropped_ms)
         model->shown.leftovers[table->folder] =
             (struct hive_leftover){table->id, CATALOG_LEFTOVER_DROPPED, table->id};
 }
@@ -106,9 +109,9 @@ static int32_t drop(struct hive_model *model, const struct hive_wish *wish)
     leave(model, &table, deletes_now,
           (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_DROPPED, table.id});
     if (has_undrop && model->keeps_dropped && !wish->forces && !deletes_now)
-        keep_dropped(model, (struct hive_dropped){table, wish->name, purges});
+        keep_dropped(model, (struct hive_dropped){table, wish->name, purges, model->now_ms});
     else if (purges)
-        purge(model, &table);
+        purge(model, &table, model->now_ms);
     return STATUS_OK;
 }
 
@@ -135,7 +138,7 @@ static int32_t end_drop(struct hive_model *model, const struct hive_wish *wish)
         return STATUS_NOT_FOUND;
     if (wish->verb == HIVE_EXPIRE) {
         if (dropped.purges)
-            purge(model, &dropped.table);
+            purge(model, &dropped.table, dropped.dropped_ms);
         return STATUS_OK;
     }
     struct hive_table *named = &model->shown.named[wish->name];
@@ -143,7 +146,7 @@ static int32_t end_drop(struct hive_model *model, const struct hive_wish *wish)
         return STATUS_ALREADY_EXISTS;
     *named = dropped.table;
     named->version++;
-    model->last_user[named->folder] = named->id;
+    model->kept_ms[named->folder] = 0;
     return STATUS_OK;
 }
 
@@ -172,7 +175,7 @@ static int32_t move(struct hive_model *model, const struct hive_wish *wish)
     leave(model, table, true,
           (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_MOVED, table->id});
     table->folder = wish->folder;
-    model->last_user[table->folder] = table->id;
+    model->kept_ms[table->folder] = 0;
     return STATUS_OK;
 }
 

@@ -7,6 +7,7 @@
  *     a table never moves to a folder from which copies are missing.
  */
 #include "state/catalog/claims/claims.h"
+#include "state/catalog/hive/hive_bugs.h"
 #include "state/catalog/hive/hive_internal.h"
 
 status catalog_leftover_reserve(struct catalog_context *context,
@@ -96,7 +97,7 @@ status hive__take_copies(struct catalog_context *context)
         return OK;
     TRY(leftover__get(context, copies, &now, &found));
     /* If the row is gone or has changed, some copies may already be deleted (L2). */
-    if (!found || now.kind != CATALOG_LEFTOVER_COPYING)
+    if (!found || (now.kind != CATALOG_LEFTOVER_COPYING && HIVE_BUG != 222))
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "The leader has changed while the files were copied, so nothing was renamed: "
                     "try again");

@@ -6,6 +6,7 @@
  *     bytes on that is free or has these bytes.
  */
 #include "state/catalog/claims/claims.h"
+#include "state/catalog/hive/hive_bugs.h"
 #include "state/catalog/hive/hive_internal.h"
 
 struct writer {
@@ -147,7 +148,7 @@ static status change_one(struct writer *writer, const struct catalog_hive_change
         !(str_starts(change->seen, old.fields) &&
           str_eq(str_from_pos(change->seen, old.fields.size), old.storage)))
         return hive__stale(context);
-    if (change->partition.type == HIVE_ABSENT || change->loses_files)
+    if ((change->partition.type == HIVE_ABSENT && HIVE_BUG != 221) || change->loses_files)
         TRY(hive__drop_statistics(context, writer->table, change->name, change->heir));
     if (change->is_outside && change->location.size > 0)
         TRY(claims__take_for_partition(context, warehouse, writer->table->id, change->location));
