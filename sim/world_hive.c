@@ -5,7 +5,7 @@
 #include "sim/world_hive_internal.h"
 #include "state/kv/cluster_version.h"
 
-enum { WIRE_BEFORE_HIVE = 10, DROPPED_PLENTY = 4 };
+enum { DROPPED_PLENTY = 4 };
 
 void world_hive_create(struct world *world)
 {
@@ -17,9 +17,9 @@ void world_hive_create(struct world *world)
         return;
     struct world_hive *hive = world->hive = mem_zalloc(sizeof(*hive));
     ASSERT(hive != NULL);
-    hive->folders = prng_chance(&prng, 1, 3) ? 2 : HIVE_FOLDERS;
+    hive->folders = prng_chance(&prng, 1, 4) ? 2 : HIVE_FOLDERS;
     hive->names = hive->folders == HIVE_FOLDERS ? HIVE_NAMES : 2;
-    hive->is_calm = hive->folders == HIVE_FOLDERS && prng_chance(&prng, 2, 3);
+    hive->is_calm = hive->folders == HIVE_FOLDERS && prng_chance(&prng, 3, 4);
     hive->prng = prng;
     hive->states =
         mem_zalloc((1 + HIVE_ATTEMPTS_MAX + CLUSTER_VERSION_NEWEST) * sizeof(*hive->states));
@@ -28,7 +28,7 @@ void world_hive_create(struct world *world)
     arena_init(&hive->scratch, allocator_heap(), 8 << 20);
     if (!is_ok(kv_overlay_create(&hive->row_arena, NULL, NULL, &hive->rows)))
         ASSERT(false);
-    world->client_ns = u64_min(world->client_ns, 12 * MS);
+    world->client_ns = u64_min(world->client_ns, 16 * MS);
     world->snapshot_bytes *= 4; /* its entries are larger */
 }
 
@@ -54,7 +54,10 @@ static bool one_in(struct world_hive *hive, uint32_t count)
 
 uint32_t world_hive_any_wire(struct world *world)
 {
-    return WIRE_BEFORE_HIVE + below(world->hive, WIRE_VERSION_MAX - WIRE_BEFORE_HIVE + 1);
+    /* These programs understand the cluster versions 7, 8, 11 and 12. The oldest member decides,
+     * so the first of them must be rare. */
+    static const uint32_t wires[] = {10, 11, 11, 14, 14, 14, WIRE_VERSION_MAX, WIRE_VERSION_MAX};
+    return wires[below(world->hive, COUNTOF(wires))];
 }
 
 /* --- wishes --- */
@@ -103,7 +106,7 @@ static void wish_for_table(struct world_hive *hive, struct hive_wish *wish)
         wish_batch(hive, wish);
     } else if (what < 12) {
         wish_statistics(hive, wish);
-    } else if (what < 14) {
+    } else if (what < 13) {
         wish->verb = HIVE_ALTER;
     } else if (what < 16 && wish->seen.is_managed && wish->folder != wish->seen.folder) {
         wish->verb = HIVE_RESERVE;
@@ -168,6 +171,8 @@ static void wish_for(struct world_hive *hive, const struct hive_picture *seen,
         dropped++;
     /* The model has room for only so many dropped tables, whatever this node knows of them. */
     bool is_crowded = hive->states[hive->newest].shown.dropped[DROPPED_PLENTY] != 0;
+    if (seen->leftovers[wish->folder].ticket == 0) /* A second try finds more of them. */
+        wish->folder = below(hive, hive->folders);
     if (seen->leftovers[wish->folder].ticket != 0 && what < 15) {
         wish_for_leftover(hive, seen, wish);
     } else if (dropped > 0 && (what < 3 || is_crowded)) {

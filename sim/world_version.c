@@ -39,6 +39,8 @@ void world_version_draw(struct world *world)
     world->is_upgraded = is_mixed && world_chance(world, 2, 3);
     for (uint32_t i = 0; i < world->nodes; i++)
         world->node[i].wire_version = is_mixed ? any_wire(world) : WIRE_VERSION_MAX;
+    while (is_mixed && world->hive != NULL && !is_old(&world->node[0]))
+        world->node[0].wire_version = any_wire(world);
     if (is_mixed && !is_old(&world->node[0])) /* else it would make a cluster that has risen */
         world->node[0].wire_version = WIRE_VERSION_PULSE;
 }
