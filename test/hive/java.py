@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs on Java: Hive's Metastore, Presto, Trino and Spark."""
+"""The programs on Java: Hive's Metastore, Presto, Trino, Spark and Flink."""
 
 import contextlib
 import glob
@@ -26,11 +26,21 @@ def require(*names):
         raise runner.Skip(f"{names[0]} runs with --all, after `./dev setup engines`")
 
 
+def class_path(*patterns):
+    """The files below ENGINES that match, in the order of the patterns."""
+    return ":".join(each for pattern in patterns
+                    for each in sorted(glob.glob(f"{ENGINES}/{pattern}")))
+
+
+def as_xml(settings):
+    return "<configuration>\n" + "".join(
+        f"<property><name>{name}</name><value>{value}</value></property>\n"
+        for name, value in settings.items()) + "</configuration>\n"
+
+
 def site(folder, settings):
     pathlib.Path(folder, "log4j2.properties").write_text("rootLogger.level = WARN\n")
-    pathlib.Path(folder, "metastore-site.xml").write_text("<configuration>\n" + "".join(
-        f"<property><name>{name}</name><value>{value}</value></property>\n"
-        for name, value in settings.items()) + "</configuration>\n")
+    pathlib.Path(folder, "metastore-site.xml").write_text(as_xml(settings))
 
 
 @contextlib.contextmanager
@@ -51,7 +61,7 @@ def listens(port):
 
 
 @contextlib.contextmanager
-def metastore(flags=QUICK):
+def metastore(flags=QUICK, settings=None):
     """Hive's own, with `hive_port` and `root`."""
     folder, port, home = runner.scratch("tarn-hms-"), free_ports(1)[0], ENGINES / "metastore"
     database = "jdbc:derby:memory:hms;create=true"
@@ -63,7 +73,8 @@ def metastore(flags=QUICK):
         "metastore.expression.proxy":
             "org.apache.hadoop.hive.metastore.DefaultPartitionExpressionProxy",
         "metastore.task.threads.always":
-            "org.apache.hadoop.hive.metastore.events.EventCleanerTask"})
+            "org.apache.hadoop.hive.metastore.events.EventCleanerTask",
+        **(settings or {})})
     with running(["java", *flags, *OPENS, "-cp", f".:{home}/lib/*", HERE / "peer/Metastore.java",
                   database, home / "schema.sql"], folder, lambda: listens(port)) as server:
         server.hive_port, server.root = port, f"{folder}/lake"
@@ -141,28 +152,60 @@ def query_engine(name, catalogs):
 
 
 @contextlib.contextmanager
-def spark(lake, name, jars, settings):
-    """A process of Spark with what `tarn connect hive` prints; the function as above."""
-    folder = runner.scratch("tarn-spark-")
-    pathlib.Path(folder, "hive-site.xml").write_text(lake.tarn("connect", "hive"))
+def shell(command, folder, environment):
+    """A program that answers each line with a line `= JSON`. Yields the function that gives the
+    rows of a statement, or the text of its error."""
+    with open(f"{folder}/log", "wb") as log, subprocess.Popen(
+            command, cwd=folder, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=log, env=os.environ | environment) as process:
+        def ask(statement):
+            print(json.dumps(statement), file=process.stdin, flush=True)
+            answer = next((line for line in process.stdout if line[:2] == "= "), None)
+            assert answer, f"{statement}: the program has ended; see {folder}/log"
+            return json.loads(answer[2:])
+        yield ask
+
+
+def spark_shell(hive_site, root, name, jars, settings):
+    """A shell() of the Spark in the folder `name`. `root` is the URL of its warehouse."""
+    folder, home = runner.scratch("tarn-spark-"), f"{ENGINES}/{name}/python"
+    pathlib.Path(folder, "hive-site.xml").write_text(hive_site)
     settings = {
-        "spark.sql.catalogImplementation": "hive", "spark.sql.warehouse.dir": f"file://{lake.root}",
-        "spark.driver.extraClassPath": ":".join(
-            each for pattern in jars for each in glob.glob(f"{ENGINES}/{pattern}")),
+        "spark.sql.catalogImplementation": "hive", "spark.sql.warehouse.dir": root,
+        "spark.driver.extraClassPath": class_path(*jars),
         "spark.driver.extraJavaOptions": " ".join([*QUICK, "-XX:+UseSerialGC"]),
         "spark.driver.memory": "1500m", "spark.driver.host": "127.0.0.1",
         "spark.ui.enabled": "false",
         "spark.local.dir": folder, "spark.hadoop.hive.exec.scratchdir": folder,
         "spark.sql.shuffle.partitions": "1", "spark.sql.session.timeZone": "UTC", **settings}
-    home = f"{ENGINES}/{name}/python"
-    with open(f"{folder}/log", "wb") as log, subprocess.Popen(
-            [sys.executable, HERE / "spark_shell.py", json.dumps(settings)], cwd=folder, text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env={
-                **os.environ, "PYTHONPATH": home, "SPARK_HOME": f"{home}/pyspark",
-                "SPARK_CONF_DIR": folder, "SPARK_LOCAL_IP": "127.0.0.1"}) as process:
+    return shell([sys.executable, HERE / "spark_shell.py", json.dumps(settings)], folder, {
+        "PYTHONPATH": home, "SPARK_HOME": f"{home}/pyspark", "SPARK_CONF_DIR": folder,
+        "SPARK_LOCAL_IP": "127.0.0.1"})
+
+
+@contextlib.contextmanager
+def spark(lake, name, jars, settings):
+    """A process of Spark with what `tarn connect hive` prints; the function of query_engine()."""
+    with spark_shell(lake.tarn("connect", "hive"), f"file://{lake.root}", name, jars,
+                     settings) as ask:
         def sql(text):
-            print(json.dumps(text), file=process.stdin, flush=True)
-            answer = json.loads(next(line for line in process.stdout if line[:2] == "= ")[2:])
+            answer = ask(text)
             assert isinstance(answer, list), f"{text}: {answer}"
             return sorted(answer)
         yield sql
+
+
+def flink_shell(hive_site, hadoop):
+    """A shell() of Flink in batch mode. Its working folder has hive-site.xml, and core-site.xml
+    with the settings `hadoop`."""
+    folder = runner.scratch("tarn-flink-")
+    pathlib.Path(folder, "hive-site.xml").write_text(hive_site)
+    pathlib.Path(folder, "core-site.xml").write_text(as_xml({"hadoop.tmp.dir": folder, **hadoop}))
+    opened = [f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in (
+        "java.lang", "java.net", "java.io", "java.nio", "java.time", "java.util",
+        "java.util.concurrent", "java.util.concurrent.atomic")]
+    jars = class_path("flink_hive/lib/*", "flink_hive/*.jar", "spark_s3a/*",
+                      "spark/jars/iceberg-aws-bundle*", "spark/python/pyspark/jars/httpc*",
+                      "spark/python/pyspark/jars/commons-codec*")
+    return shell(["java", "-Xmx1500m", *jvm.QUICK, *opened, f"-Djava.io.tmpdir={folder}", "-cp",
+                  f".:{jars}", HERE / "peer/FlinkShell.java"], folder, {"HADOOP_CONF_DIR": folder})
