@@ -39,7 +39,6 @@ static int32_t create(struct hive_model *model, const struct hive_wish *wish, ui
     model->shown.named[wish->name] =
         (struct hive_table){id, is_iceberg, !is_iceberg && wish->is_managed, .folder = wish->folder,
                             .mark = is_iceberg ? 0 : wish->mark};
-    /* An Iceberg table that has come and gone does not keep a purge from the folder. */
     if (!is_iceberg)
         model->kept_ms[wish->folder] = 0;
     return STATUS_OK;
@@ -67,7 +66,7 @@ static void leave(struct hive_model *model, const struct hive_table *table, bool
         model->shown.leftovers[table->folder] = leftover;
 }
 
-/* The files stay if another Hive table has used the folder since the drop. Two drops in one
+/* The files stay if another table has used the folder since the drop. Two drops in one
  * millisecond count as simultaneous. */
 static void purge(struct hive_model *model, const struct hive_table *table, uint32_t dropped_ms)
 {
@@ -100,8 +99,11 @@ static int32_t drop(struct hive_model *model, const struct hive_wish *wish)
     if (table.is_protected && !wish->forces && !table.is_iceberg)
         return STATUS_PROTECTED;
     model->shown.named[wish->name] = (struct hive_table){0};
-    if (table.is_iceberg) /* Its drop is always forced, and keeps the files. */
+    if (table.is_iceberg) { /* Its drop is always forced, and keeps the files. */
+        if (model->kept_ms[table.folder] != 0)
+            model->kept_ms[table.folder] = model->now_ms;
         return STATUS_OK;
+    }
     if (purges && !table.is_managed)
         return STATUS_ILLEGAL_ARGUMENT;
     if (purges && !has_undrop)

@@ -5,7 +5,8 @@
  * From then on nothing is purged at the locations of such a table. Most files of its expired
  * snapshots are also files of the table as it is now, and no row will show which.
  */
-#include "state/catalog/claims/claims.h"
+#include "state/catalog/claims/claims_internal.h"
+#include "state/catalog/hive/leftovers.h"
 #include "state/catalog/removal/screen.h"
 
 /* Keeps the files of all objects that are being purged at the locations of the table. */
@@ -30,8 +31,26 @@ status drop__keep_all_files(struct catalog_context *context, uint32_t warehouse,
     return screen__leave(context, warehouse, id);
 }
 
+/* The purge of a dropped Hive table waits for its undrop time, and a newer mark ends it. A folder
+ * without a mark has no such purge, and needs none. */
+static status renew_mark(struct catalog_context *context, uint32_t id, struct claims_owner owner,
+                         struct str path, void *extra)
+{
+    const struct catalog_warehouse *warehouse = extra;
+    struct str folder;
+    uint64_t kept_ms = 0;
+    (void)owner;
+    TRY(TEXT_PRINTF(context->arena, folder, context->diag, "%.*s%.*s", STR_ARG(warehouse->location),
+                    STR_ARG(path)));
+    TRY(catalog_leftover_kept_ms(context, id, folder, &kept_ms));
+    return kept_ms == 0 ? OK : leftover__mark(context, id, folder, true);
+}
+
 status drop__put_without_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id)
 {
+    struct catalog_warehouse found;
+    TRY(catalog_warehouse_by_id(context, warehouse, &found));
+    TRY(claims__each(context, warehouse, (struct claims_owner){.id = id}, renew_mark, &found));
     TRY(drop__keep_all_files(context, warehouse, id));
     return drop__put(context, warehouse, id, CATALOG_OBJECT_TABLE, false);
 }
