@@ -332,3 +332,14 @@ def test_a_partition_outside_its_table_opens_to_nobody_else():
         hive.add_partition(door.partition("mine", "2", location=f"{loose}/7x"))
         owner.drop_table("ns", "payroll", False)
         etl.create("copy", {}, location=f"{loose}/7")
+
+
+def test_more_folders_than_a_page_of_a_listing():
+    """On S3 each folder has a marker, so the first page ends with one."""
+    _, hive = door.shared()
+    hive.create_table(door.table("paged", "y int"))
+    hive.add_partitions([door.partition("paged", f"{y:04}") for y in range(1010)])
+    door.put(hive.get_partition("ns", "paged", ["1009"]).sd.location, rows(1))
+    folder = door.get(hive, "paged").sd.location
+    hive.drop_table("ns", "paged", True)
+    assert not files.below(folder)

@@ -34,7 +34,7 @@ static status list_query(const struct s3_store *store, struct str key, struct st
         percent_encode(&query, STR("/"), false);
     if (from.size > 0) {
         struct str after = {"", 0};
-        TRY(s3__key(store, from, diag, &after));
+        TRY(s3__key_or_marker(store, from, diag, &after));
         buf_str(&query, STR("&start-after="));
         percent_encode(&query, after, false);
     }
