@@ -347,14 +347,15 @@ def test_old_times_of_int96_are_found_without_statistics():
             lake.call("POST", lake.route(name), lake.stage(name, add))
 
 
-def test_times_in_milliseconds_turn_sparks_vectorized_reader_off():
+def test_times_in_milliseconds_are_refused():
     lake = shared()
     times = pa.table({"at": [datetime.datetime(2024, 1, 1, tzinfo=datetime.UTC)]})
     lake.create("millis", SHARED, times.schema)
-    for unit, wanted in (("us", None), ("ms", "false")):
+    for unit in ("us", "ms"):
         add = lake.add_action("millis", times, coerce_timestamps=unit)
-        lake.call("POST", lake.route("millis"), lake.stage("millis", add))
-        assert lake.table("millis").properties.get("read.parquet.vectorization.enabled") == wanted
+        with refused("not in microseconds") if unit == "ms" else contextlib.nullcontext():
+            lake.call("POST", lake.route("millis"), lake.stage("millis", add))
+    assert len(lake.as_iceberg("millis")) == 1
 
 
 def test_a_log_without_its_checkpoint_is_not_adopted():

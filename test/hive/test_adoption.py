@@ -91,6 +91,23 @@ def test_letter_case_beyond_ascii():
     assert adopt("street") == [1]
 
 
+def test_columns_that_spark_would_read_otherwise():
+    create("unsigned", {"a": {"id": pa.array([4_000_000_000], pa.uint32())}})
+    adopt("unsigned", "has a type that Iceberg cannot read")
+    create("unmarked", {"a": {"id": [1], "name": [b"abc"]}})
+    create("marked", {"a": {"id": [1], "name": ["abc"]}}, text="id bigint, name binary")
+    for name in ("unmarked", "marked"):
+        adopt(name, "whether it is text or bytes")
+    for unit in ("ms", "ns"):
+        create(unit, {"a": {"at": pa.array([1], pa.timestamp(unit, "UTC"))}}, text="at timestamp")
+        adopt(unit, "not in microseconds")
+    field = {"name": "name", "type": "string", "nullable": True,
+             "metadata": {"__COLLATIONS": {"name": "spark.UTF8_LCASE"}}}
+    create("collated", {"a": {"name": ["A"]}}, text="name string", **{
+        "spark.sql.sources.schema": json.dumps({"type": "struct", "fields": [field]})})
+    adopt("collated", "has a collation")
+
+
 def test_half_copied_files():
     create("copying", {"a": rows(1), "b._COPYING_": rows(2), "c._COPYING_": "PAR1"})
     assert adopt("copying") == [1]

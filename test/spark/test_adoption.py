@@ -204,11 +204,3 @@ def test_files_of_hive_and_of_spark():
     spark.rows("INSERT INTO ns.single VALUES (array(struct(1)))")
     with refused("list of the old form"):
         lake.tarn("table", "adopt", "ns.single")
-
-
-def test_times_in_milliseconds():
-    lake, hive = door.shared()
-    hive.create_table(door.table("millis", text="moment timestamp"))
-    door.put(door.get(hive, "millis").sd.location,
-             pa.table({"moment": pa.array([NOON], pa.timestamp("ms", "UTC"))}))
-    adopt_and_compare(lake, Spark(lake).with_own_keys(), "millis")

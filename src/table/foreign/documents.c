@@ -8,13 +8,6 @@
 
 enum { TEXT_BYTES_MAX = 512 << 20 };
 
-void foreign_draft_update_reader(const struct foreign_draft *draft, const struct table *table,
-                                 struct buf *out)
-{
-    if (draft->needs_row_reader && table_property(table, FOREIGN_VECTORIZED).size == 0)
-        foreign_update_property(FOREIGN_VECTORIZED, STR("false"), out);
-}
-
 status foreign_draft_write_commit(const struct foreign_draft *draft, const struct table *table,
                                   struct str *out)
 {
@@ -35,7 +28,6 @@ status foreign_draft_write_commit(const struct foreign_draft *draft, const struc
     buf_str(&body, STR("}],\"updates\":["));
     buf_str(&body, str_from_pos(buf_view(&draft->own_updates), 1));
     buf_str(&body, buf_view(&draft->updates));
-    foreign_draft_update_reader(draft, table, &body);
     buf_str(&body, STR("]}"));
     *out = buf_view(&body);
     return buf_finish(&body, "a commit", draft->diag);
@@ -81,8 +73,6 @@ static status write_properties(const struct foreign_draft *draft, const struct b
     foreign_write_property(out, STR("write.metadata.path"),
                            table_property(&draft->table, "write.metadata.path"));
     foreign_write_property(out, STR(FOREIGN_NAME_MAPPING), buf_view(&mapping));
-    if (draft->needs_row_reader)
-        foreign_write_property(out, STR(FOREIGN_VECTORIZED), STR("false"));
     buf_str(out, buf_view(own));
     buf_byte(out, '}');
     return buf_finish(&mapping, "a name mapping", draft->diag);

@@ -283,7 +283,7 @@ static void begin(struct foreign_draft *draft)
     draft->updates = draft->own_updates = draft->snapshots = text_of(draft);
     draft->columns = (struct foreign_columns){.partition_count = 0};
     draft->mapping = NULL;
-    draft->has_other_ids = draft->needs_row_reader = false;
+    draft->has_other_ids = false;
 }
 
 status foreign_draft_open(struct foreign_draft *draft, const struct table *table)

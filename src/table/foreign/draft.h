@@ -34,10 +34,9 @@ struct foreign_draft {
     /* Lists of updates: those that the writer has asked for, and those that are only
      * needed to show its files as Iceberg. */
     struct buf updates, own_updates;
-    struct buf snapshots;  /* the new ones, a comma before each */
-    bool changes_types;    /* in a way that does not fit the files of earlier snapshots */
-    bool needs_row_reader; /* for a new file: see FOREIGN_VECTORIZED */
-    bool has_other_ids;    /* why it has failed (struct foreign_binding) */
+    struct buf snapshots; /* the new ones, a comma before each */
+    bool changes_types;   /* in a way that does not fit the files of earlier snapshots */
+    bool has_other_ids;   /* why it has failed (struct foreign_binding) */
 };
 
 /* Continues `table`. The caller has set the members above `table`. */
@@ -90,6 +89,3 @@ void foreign_update_property(const char *name, struct str value, struct buf *upd
 /* The table's name mapping; NULL: it has none. ILLEGAL_ARGUMENT. */
 status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
                           const struct json **out);
-/* Appends the update of FOREIGN_VECTORIZED, if a new file needs it. */
-void foreign_draft_update_reader(const struct foreign_draft *draft, const struct table *table,
-                                 struct buf *out);

@@ -93,7 +93,8 @@ static status find_field(const struct check *check, const struct foreign_column 
 static bool has_type(const struct parquet_column *leaf, enum schema_type type)
 {
     enum parquet_physical physical = leaf->physical;
-    bool is_plain = leaf->logical == PARQUET_PLAIN || leaf->logical == PARQUET_UNSIGNED;
+    /* Iceberg's reader for Spark fails on unsigned numbers, or its filters miss large ones. */
+    bool is_plain = leaf->logical == PARQUET_PLAIN;
     if (leaf->logical == PARQUET_OTHER && physical == PARQUET_INT32)
         return true; /* Arrow's column of nulls */
     switch ((int)type) {
@@ -105,16 +106,22 @@ static bool has_type(const struct parquet_column *leaf, enum schema_type type)
     case SCHEMA_DECIMAL: return leaf->logical == PARQUET_DECIMAL;
     case SCHEMA_DATE: return leaf->logical == PARQUET_DATE;
     case SCHEMA_TIMESTAMP:
-    case SCHEMA_TIMESTAMPTZ: return physical == PARQUET_INT96 || leaf->logical == PARQUET_TIMESTAMP;
+    case SCHEMA_TIMESTAMPTZ: /* Spark's filters take the bounds of any unit for microseconds. */
+        return physical == PARQUET_INT96 ||
+               (leaf->logical == PARQUET_TIMESTAMP && leaf->units_per_second == 1000000);
     case SCHEMA_STRING:
     case SCHEMA_BINARY: return physical >= PARQUET_BYTE_ARRAY && leaf->logical != PARQUET_DECIMAL;
     default: return false;
     }
 }
 
-/* Delta's further changes of a type, which a cast makes without loss. */
+/* Further changes of a type, which a cast makes without loss. */
 static bool is_widening(const struct parquet_column *leaf, struct lake_type to)
 {
+    if (leaf->logical == PARQUET_UNSIGNED)
+        return to.kind == SCHEMA_INT || to.kind == SCHEMA_LONG || to.kind == SCHEMA_DECIMAL;
+    if (leaf->logical == PARQUET_TIMESTAMP && leaf->units_per_second == 1000)
+        return to.kind == SCHEMA_TIMESTAMP || to.kind == SCHEMA_TIMESTAMPTZ;
     if (to.kind == SCHEMA_DECIMAL)
         return has_type(leaf, SCHEMA_LONG) ||
                (leaf->logical == PARQUET_DECIMAL && leaf->scale <= (int32_t)to.scale);
@@ -142,7 +149,7 @@ static status check_values(const struct check *check, const struct foreign_colum
         leaf->units_per_second != 1000)
         return refuse(check, node,
                       "has milliseconds by the table's schema, and another unit by the file's. "
-                      "Rewrite the file with Hudi 1.1 or later");
+                      "Copy the rows into a table with microseconds");
     TRY(foreign_has_shifted_dates(&footer->file, node, &source.base, check->store->allocator,
                                   check->diag, &is_shifted));
     if (is_shifted)
@@ -158,6 +165,24 @@ static status check_values(const struct check *check, const struct foreign_colum
     return OK;
 }
 
+static const char *why_other_type(const struct check *check, const struct parquet_column *leaf)
+{
+    bool can_rewrite = !check->columns->is_hive_style && !check->footer->is_new;
+    if (leaf->logical == PARQUET_TIMESTAMP && leaf->units_per_second != 1000000)
+        return can_rewrite && leaf->units_per_second == 1000
+                   ? "has times that are not in microseconds, so Spark's filters would lose rows "
+                     "in Iceberg. The files must be rewritten: " FOREIGN_REWRITE_HINT
+                   : "has times that are not in microseconds, so Spark's filters would lose rows "
+                     "in Iceberg. Write the file with microseconds";
+    if (check->columns->is_hive_style)
+        return "has a type that Iceberg cannot read as the table's. Rewrite the file";
+    return can_rewrite
+               ? "has a type that Iceberg cannot read as the table's. If the column was "
+                 "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT
+               : "has a type that Iceberg cannot read as the table's. To widen a column in "
+                 "this way, see docs/delta-columns.md";
+}
+
 static status check_leaf(const struct check *check, const struct foreign_column *column,
                          const struct parquet_node *node)
 {
@@ -167,18 +192,16 @@ static status check_leaf(const struct check *check, const struct foreign_column 
         !has_type(leaf, column->type.kind) ||
         (leaf->logical == PARQUET_DECIMAL && leaf->scale != (int32_t)column->type.scale);
     if (has_other_type && !(check->columns->will_be_rewritten && is_widening(leaf, column->type)))
-        return refuse(
-            check, node,
-            check->columns->is_hive_style
-                ? "has a type that Iceberg cannot read as the table's. Rewrite the file"
-            : check->footer->is_new
-                ? "has a type that Iceberg cannot read as the table's. To widen a column in this "
-                  "way, see docs/delta-columns.md"
-                : "has a type that Iceberg cannot read as the table's. If the column was "
-                  "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT);
+        return refuse(check, node, why_other_type(check, leaf));
+    /* Spark or PyIceberg fails on such a column, and an adoption leaves them no other reader. */
+    if (check->columns->is_hive_style && leaf->physical >= PARQUET_BYTE_ARRAY &&
+        column->type.kind != SCHEMA_DECIMAL &&
+        (leaf->physical == PARQUET_FIXED ||
+         (column->type.kind == SCHEMA_STRING) != (leaf->logical == PARQUET_STRING)))
+        return refuse(check, node,
+                      "differs from the table in whether it is text or bytes, or has a fixed "
+                      "length. Rewrite the file with Spark");
     TRY(foreign_blame(check_values(check, column, node), check->footer->location, check->diag));
-    check->footer->has_millis |=
-        leaf->logical == PARQUET_TIMESTAMP && leaf->units_per_second == 1000;
     leaf->field_id = has_other_type ? -1 : column->id;
     return OK;
 }

@@ -20,7 +20,6 @@ struct foreign_footer {
     struct parquet_node root;
     bool has_ids;
     bool has_other_names; /* Only its id shows which column a field is. */
-    bool has_millis;      /* as the unit of a time that the table reads */
     bool has_shredded_variants;
     size_t partition_columns; /* how many of them it stores */
 };

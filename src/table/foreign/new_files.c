@@ -30,7 +30,6 @@ static status read_one(void *context, size_t index, struct diag *diag)
                     "the table maps its columns by id, and the file %.*s has no field ids. Write "
                     "with another client",
                     STR_ARG(str_cut(one->file.path, 300)));
-    one->has_millis = footer.has_millis;
     buf_init(&one->extra_names, &one->arena, SIZE_MAX);
     foreign_write_extra_names(&draft->columns.root, &footer.root, &one->extra_names);
     TRY(foreign_partition_derive(draft, &footer.file, one->stats, &one->arena, diag, &one->file));
@@ -126,7 +125,6 @@ status foreign__flush_here(struct foreign_snapshot *snapshot)
                         "a deletion vector names a row that %.*s does not have",
                         STR_ARG(str_cut(one->file.path, 300)));
         if (!one->is_known) {
-            draft->needs_row_reader |= one->has_millis;
             TRY(learn_names(snapshot, one));
             TRY(put_added(snapshot, &one->file));
         }

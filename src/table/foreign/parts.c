@@ -40,9 +40,8 @@ static void code_file(struct codec *codec, struct foreign_file *file)
 }
 
 static void code_result(struct codec *codec, struct snapshot_writer *writer,
-                        const struct json **mapping, bool *needs_row_reader)
+                        const struct json **mapping)
 {
-    CODEC_NUMBER(codec, *needs_row_reader);
     codec_json(codec, mapping);
     CODEC_NUMBER(codec, writer->base.snapshot_id);
     codec_numbers(codec, &writer->added, sizeof(writer->added));
@@ -126,9 +125,7 @@ static status take_result(struct foreign_snapshot *snapshot, struct codec *codec
     struct foreign_draft *draft = snapshot->draft;
     struct snapshot_writer *all = &snapshot->writer, part = {.arena = NULL};
     const struct json *mapping = NULL;
-    bool needs_row_reader = false;
-    code_result(codec, &part, &mapping, &needs_row_reader);
-    draft->needs_row_reader |= needs_row_reader;
+    code_result(codec, &part, &mapping);
     TRY(codec_finish(codec, draft->diag));
     if (part.base.snapshot_id != all->base.snapshot_id ||
         (uint64_t)part.added.data_files != draft->store->helpers->part_files)
@@ -223,7 +220,7 @@ status foreign_part_run(struct foreign_store *store, struct str bytes,
     TRY_OUT(result, add_files_here(&snapshot, part.files));
     TRY_OUT(result, foreign__flush_here(&snapshot));
     TRY_OUT(result, foreign__close_manifests(&snapshot));
-    code_result(&made, &snapshot.writer, &draft.mapping, &draft.needs_row_reader);
+    code_result(&made, &snapshot.writer, &draft.mapping);
     result = codec_finish(&made, diag);
 out:
     foreign_snapshot_deinit(&snapshot);

@@ -4,9 +4,6 @@
  * properties.h - the Iceberg properties that tables from all other formats have.
  */
 #define FOREIGN_NAME_MAPPING "schema.name-mapping.default"
-/* Iceberg's vectorized reader for Spark takes milliseconds in a dictionary for microseconds. So
- * this is "false" once a table has a file with such times. */
-#define FOREIGN_VECTORIZED "read.parquet.vectorization.enabled"
 /* The format from which a table was adopted: "hive" or "hudi". */
 #define FOREIGN_ADOPTED "adopted-from"
 /* tarn sets it together with gc.enabled=false when it begins to follow a Delta or Hudi table.

@@ -30,7 +30,6 @@ struct foreign_snapshot {
         struct arena arena;
         struct data_file file;
         bool is_known; /* the table has it already, and it only gets a vector */
-        bool has_millis;
         const struct json *vector;
         struct str stats;
         struct positions deleted;

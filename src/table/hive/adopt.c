@@ -194,6 +194,7 @@ static status choose_schema(struct foreign_draft *draft, struct hive_value table
 static status define(struct foreign_draft *draft, struct hive_value table)
 {
     struct foreign_definition definition = {.columns.is_hive_style = true};
+    const struct str collated = STR("\"__COLLATIONS\"");
     const struct json *partitions = NULL;
     struct hive_value key;
     struct str schema;
@@ -203,6 +204,10 @@ static status define(struct foreign_draft *draft, struct hive_value table)
     definition.columns.is_read_by_position = property_is_true(hive_parameter(table, BY_POSITION)) ||
                                              property_is_true(option_of(table, BY_POSITION));
     TRY(choose_schema(draft, table, &schema));
+    if (memmem(schema.data, schema.size, collated.data, collated.size) != NULL)
+        return FAIL(draft->diag, ILLEGAL_ARGUMENT,
+                    "a column has a collation. Iceberg compares bytes, so queries would find "
+                    "other rows. Change the column's type to STRING first");
     buf_init(&keys, draft->arena, TEXT_BYTES_MAX);
     buf_byte(&keys, '[');
     for (struct hive_iter iter = hive_iter(hive_field(table, TABLE_KEYS, HIVE_LIST));
@@ -349,11 +354,11 @@ out:
 /* Those that people have set. */
 static void write_properties(struct hive_value table, struct buf *out)
 {
-    static const char *const others[] = {
-        "spark.",        "EXTERNAL",  "external.",      "presto_",
-        "trino_",        "delta",     "hudi",           "write.",
-        "schema.",       "gc.",       "last_modified_", "bucketing_version",
-        "transactional", BY_POSITION, FOREIGN_ADOPTED,  FOREIGN_VECTORIZED};
+    static const char *const others[] = {"spark.",        "EXTERNAL",       "external.",
+                                         "presto_",       "trino_",         "delta",
+                                         "hudi",          "write.",         "schema.",
+                                         "gc.",           "last_modified_", "bucketing_version",
+                                         "transactional", BY_POSITION,      FOREIGN_ADOPTED};
     struct hive_value value;
 
     foreign_write_property(out, STR(FOREIGN_ADOPTED), STR("hive"));

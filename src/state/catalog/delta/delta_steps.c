@@ -73,7 +73,6 @@ static status take_draft(const struct catalog_delta_job *job, struct delta_draft
                          struct buf *body, struct delta_prepared *made)
 {
     TRY(buf_finish(&draft->base.updates, "a commit", job->diag));
-    foreign_draft_update_reader(&draft->base, &draft->base.table, &draft->base.own_updates);
     TRY(buf_finish(&draft->base.own_updates, "a commit", job->diag));
     TRY(buf_finish(body, "a commit", job->diag));
     made->state = draft->state;
