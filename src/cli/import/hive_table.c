@@ -221,7 +221,9 @@ static status take_own(struct hive_import *self, struct hive_value table, bool i
         return copy_table(self, table, there);
     self->outcome =
         hive_parameter(there, "adopted-from").size > 0 ? IMPORT_AHEAD : IMPORT_DIFFERENT;
-    self->reason = STR("in tarn it is an Iceberg table");
+    self->reason =
+        STR("in tarn it is an Iceberg table, which gets no rows that are written through "
+            "the Metastore");
     return OK;
 }
 
