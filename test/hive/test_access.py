@@ -71,6 +71,51 @@ def test_grants_audit_and_events():
         assert etl.table("h").properties["gc.enabled"] == "false"
 
 
+def test_what_create_alter_and_describe_allow():
+    secret = "spark.sql.statistics.colStats.id.max"
+    with door.started(is_production=True) as lake:
+        for privilege in ("create", "alter"):
+            lake.admin.tarn("grant", privilege, "on", "warehouse", "lake", "to", privilege)
+        creator, editor = (door.over_http(lake.uri, lake.user(each).token)
+                           for each in ("create", "alter"))
+        with refused("locate"):
+            creator.create_database(t.Database("ns", None, f"{lake.root}/other.db"))
+        creator.create_database(t.Database("ns", None, f"{lake.root}/ns.db"))
+        creator.create_table(door.table("kept", EXTERNAL="TRUE", **{secret: "7"}))
+        assert door.get(creator, "kept").parameters[secret] == "7"
+        assert secret not in door.get(editor, "kept").parameters
+        assert secret not in lake.user("alter").tarn("table", "get", "ns.kept", "-o", "json")
+        door.alter(editor, "kept", lambda entry: entry.parameters.update(comment="harmless"))
+        for change in ({"external.table.purge": "true"}, {"EXTERNAL": "FALSE"}):
+            with refused("lacks the privilege write"):
+                door.alter(editor, "kept", lambda entry, new=change: entry.parameters.update(new))
+
+
+def test_create_opens_no_folder_of_others():
+    with door.started(is_production=True) as lake:
+        hive, root = door.client(lake.hive_port), lake.root
+        hive.create_database(t.Database("ns", None, f"{root}/ns.db"))
+        hive.create_database(t.Database("deep", None, f"{root}/top/deep"))
+        hive.create_database(t.Database("twin.db"))
+        entry = door.table("text", location=f"{root}/ns.db/text-__PLACEHOLDER__", EXTERNAL="TRUE")
+        entry.sd.serdeInfo.parameters["path"] = f"{root}/ns.db/text"
+        hive.create_table(entry)
+        lake.admin.tarn("grant", "create", "on", "warehouse", "lake", "to", "eve")
+        eve = door.over_http(lake.uri, lake.user("eve").token)
+        for name, folder in (("ns.db", None), ("top", None), ("twin", f"{root}/twin.db")):
+            with refused("locate"):
+                eve.create_database(t.Database(name, None, folder))
+        eve.create_database(t.Database("_tarn"))
+        for space, folder in (("ns", "ns.db/text"), ("_tarn", "_tarn/journal")):
+            with refused("is taken"):
+                lake.user("eve").call("POST", f"/v1/lake/namespaces/{space}/tables", {
+                    "name": "t", "location": f"{root}/{folder}",
+                    "schema": {"type": "struct", "fields": []}})
+        entry.tableName, entry.sd.location = "second", f"{root}/ns.db/second-__PLACEHOLDER__"
+        with refused("is taken"):
+            eve.create_table(entry)
+
+
 def certificates():
     folder = runner.scratch("tarn-tls-")
     for name, more in (("ca", []), ("node", ["-addext", "subjectAltName=IP:127.0.0.1"]),

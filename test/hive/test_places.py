@@ -27,10 +27,14 @@ def test_one_catalog_over_two_buckets():
         assert ids(cold.as_iceberg("ice")) == [1]
         for taken in (lambda: hive.create_table(door.table("far")),
                       lambda: hive.create_database(t.Database("old")),
+                      lambda: cold.create("near", {}),
+                      lambda: cold.catalog.rename_table("ns.ice", "ns.near"),
                       lambda: door.alter(hive, "ice", lambda x: setattr(x, "tableName", "near"))):
             with refused("already exists"):
                 taken()
+        lake.admin.tarn("warehouse", "update", "lake", "--hive-includes", "")
         cold.create("near", {})
+        lake.admin.tarn("warehouse", "update", "lake", "--hive-includes", "cold")
         with refused("Several warehouses"):
             door.get(hive, "near")
         cold.catalog.drop_table("ns.near")
@@ -50,6 +54,29 @@ def test_one_catalog_over_two_buckets():
         for name in ("ns", "old"):
             hive.drop_database(name, True, True)
         assert hive.get_all_databases() == ["default"] and not any(map(files.exists, made))
+
+
+def test_a_user_of_one_bucket_cannot_take_a_database_of_another():
+    with door.started(is_production=True) as lake:
+        cold, admin, hive = lake.new_warehouse("cold"), lake.admin, door.client(lake.hive_port)
+        admin.tarn("warehouse", "update", "lake", "--hive-includes", "cold")
+        hive.create_database(t.Database("ns"))
+        admin.tarn("grant", "create", "on", "warehouse", "cold", "to", "eve")
+        eve, extend = lake.user("eve"), ("-p", "hive.extension=true", "--warehouse", "cold")
+        for name in ("ns", "default"):
+            with refused("Another warehouse"):
+                eve.tarn("ns", "create", name, "--warehouse", "cold")
+        admin.tarn("grant", "describe", "on", "namespace", "ns", "to", "eve")
+        with refused("lacks the privilege create"):
+            eve.tarn("ns", "create", "ns", *extend)
+        cold.tarn("ns", "create", "ns", *extend)
+        with refused("lacks the privilege create"):
+            eve.call("POST", "/v1/cold/namespaces/ns/tables",
+                     {"name": "t", "schema": {"type": "struct", "fields": []}})
+        with refused("Another warehouse"):
+            cold.catalog.update_namespace_properties("ns", removals={"hive.extension"})
+        with refused("Drop its extension"):
+            lake.catalog.drop_namespace("ns")
 
 
 def remove_orphans(lake, name):
@@ -76,7 +103,8 @@ def test_build_and_rename():
         catalog.rename_table("ns.nightly_tmp", "ns.nightly")
         assert ids(lake.as_iceberg("nightly")) == [night]
     with refused("is taken"):
-        catalog.create_table("ns.chosen", rows().schema, location=lake.table("nightly").location())
+        catalog.create_table("ns.beside_nightly", rows().schema,
+                             location=lake.table("nightly").location())
 
 
 def test_a_migrated_table_and_its_backup_keep_each_others_files():

@@ -10,6 +10,7 @@
 #include "state/access/work.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/hive/siblings.h"
 
 enum { SCRATCH_BYTES = 64 << 20 };
 enum { CREATED_MAX = 256 }; /* a transaction can change so many of the tables it has just created */
@@ -48,6 +49,27 @@ static status check_path(struct check *check, struct access_object *out)
     return access_need(check->access, out, rule->needs);
 }
 
+/* A new name in an extension is a name in the database of another warehouse. */
+static status need_on_database(struct check *check, const struct access_object *object,
+                               uint32_t set)
+{
+    struct catalog_context *context = &check->access->catalog;
+    const struct catalog_ident ident = {object->ident.levels, 1, STR("")};
+    const struct json *properties = json_get(check->request->body, "properties");
+    const struct catalog_warehouse *sibling = NULL;
+    struct access_object database;
+    if (!check->access->is_enforced || object->ident.level_count != 1)
+        return OK;
+    if (object->kind != ACCESS_NAMESPACE)
+        TRY(catalog_hive_database(context, object->warehouse->id, ident.levels[0], &properties));
+    TRY(catalog_hive_extended(context, object->warehouse, ident.levels[0], properties, &sibling));
+    if (sibling == NULL)
+        return OK;
+    const struct access_object warehouse = access_warehouse_of(sibling);
+    TRY(access_find(check->access, &warehouse, ACCESS_NAMESPACE, &ident, &database));
+    return access_need(check->access, &database, set);
+}
+
 /* Checks a privilege on the namespace that has, or will have, the object. */
 static status need_on_parent(struct check *check, const struct access_object *object, uint32_t set)
 {
@@ -55,7 +77,8 @@ static status need_on_parent(struct check *check, const struct access_object *ob
     struct access_object parent;
     ident.level_count -= object->kind == ACCESS_NAMESPACE ? 1 : 0;
     TRY(access_find(check->access, &check->warehouse, ACCESS_NAMESPACE, &ident, &parent));
-    return access_need(check->access, &parent, set);
+    TRY(access_need(check->access, &parent, set));
+    return need_on_database(check, object, set);
 }
 
 static status check_parent(struct check *check, const struct access_object *object)
@@ -143,6 +166,12 @@ static status check_namespace_create(struct check *check)
                             CATALOG_OBJECT_NAMESPACE, "a namespace request", &ident));
     TRY(find(check, ACCESS_NAMESPACE, &ident, &object));
     TRY(check_parent(check, &object));
+    /* Its tables could read and delete the other namespace's files that belong to no table. */
+    bool is_taken = false;
+    if (!object.exists)
+        TRY(catalog_folder_is_taken(&check->access->catalog, object.warehouse, &ident, &is_taken));
+    if (is_taken)
+        TRY(access_need(check->access, &check->warehouse, PRIVILEGE_LOCATE));
     arrives(check, &object);
     return access_check_location(check->access, &object,
                                  json_get(json_get(body, "properties"), "location"));

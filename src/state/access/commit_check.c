@@ -352,6 +352,7 @@ static status check_update(struct commit *commit, const struct json *update)
                  {CATALOG_HIVE_PLACE, PRIVILEGE_APPEND},
                  {CATALOG_HIVE_REDEFINE, PRIVILEGE_WRITE | PRIVILEGE_ALTER},
                  {CATALOG_HIVE_TRUNCATE, PRIVILEGE_WRITE},
+                 {CATALOG_HIVE_OWN_FILES, PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN},
                  {CATALOG_HIVE_REMOVE, PRIVILEGE_WRITE}};
     if (is_word(update, "action", "add-snapshot"))
         return add_snapshot(commit, json_get(update, "snapshot"));

@@ -107,6 +107,64 @@ static bool is_inside(struct catalog_context *quiet, struct str location, struct
            catalog__location_within(location, folder) && (may_equal || !str_eq(location, folder));
 }
 
+/* Whether another namespace than `name` has chosen a location in the folder. */
+static status has_other_namespace(struct catalog_context *context, uint32_t warehouse,
+                                  struct str name, struct str folder, bool *out)
+{
+    struct str segment = str_from_pos(folder, (size_t)str_rfind(folder, '/')), key, value;
+    struct key prefix = key_in(warehouse, KEY_NAMESPACE);
+    struct key own = key_child(warehouse, KEY_NAMESPACE, 0, name);
+    struct kv_cursor *cursor = NULL;
+    bool found = true;
+    status result = OK;
+    *out = false;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    while (!*out && is_ok(result = kv_next(cursor, context->diag, &key, &value, &found)) && found) {
+        const struct json *row = NULL;
+        if (str_eq(key, key_str(&own)) ||
+            memmem(value.data, value.size, segment.data, segment.size) == NULL)
+            continue;
+        TRY_OUT(result, rows__parse(context, value, &row));
+        struct str location = json_text(json_get(row, "properties"), "location");
+        *out = location.size > 0 && catalog_is_within(context, location, folder);
+    }
+out:
+    kv_close(cursor);
+    return result;
+}
+
+status catalog_folder_is_taken(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               const struct catalog_ident *ident, bool *out)
+{
+    struct str folder = {"", 0};
+    *out = false;
+    if (ident->level_count != 1)
+        return OK;
+    TRY(catalog__namespace_own_folder(context, warehouse, ident, &folder));
+    return has_other_namespace(context, warehouse->id, ident->levels[0], folder, out);
+}
+
+/* Spark and Hive name the folder NAME.db for each new database. */
+static status is_in_hives_folder(struct catalog_context *context, uint32_t warehouse,
+                                 struct str name, struct str folder, struct str location, bool *out)
+{
+    const struct json *row = NULL;
+    struct str twin;
+    uint64_t id = 0;
+    bool is_taken = true;
+    TRY(TEXT_PRINTF(context->arena, folder, context->diag, "%.*s.db", STR_ARG(folder)));
+    if (!catalog_is_within(context, location, folder))
+        return OK;
+    TRY(TEXT_PRINTF(context->arena, twin, context->diag, "%.*s.db", STR_ARG(name)));
+    struct key key = key_child(warehouse, KEY_NAMESPACE, 0, twin);
+    TRY(names__row(context, &key, twin, &row, &id));
+    if (row == NULL)
+        TRY(has_other_namespace(context, warehouse, name, folder, &is_taken));
+    *out = !is_taken;
+    return OK;
+}
+
 status catalog_is_in_folder(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse,
                             const struct catalog_ident *ident, struct str location, bool may_equal,
@@ -123,6 +181,8 @@ status catalog_is_in_folder(struct catalog_context *context,
     *out = is_ok(catalog__location_canonical(&quiet, location, &location)) &&
            (is_inside(&quiet, location, folder, may_equal) ||
             is_inside(&quiet, location, chosen, may_equal));
+    if (!*out && may_equal && ident->level_count == 1)
+        TRY(is_in_hives_folder(context, warehouse->id, ident->levels[0], folder, location, out));
     return OK;
 }
 

@@ -33,11 +33,16 @@ bool catalog_asserts_create(const struct json *requirements);
 /* Whether a property of a table or view names a folder for its files. */
 bool catalog_property_is_location(struct str name);
 /* Whether a location is the folder of a namespace or lies inside it. The folder is the one that its
- * levels give, or its property `location`. `may_equal` false: the folder itself does not count. */
+ * levels give, or its property `location`. `may_equal` is for the location of a namespace: the
+ * folder itself counts too, and so does NAME.db beside it. */
 status catalog_is_in_folder(struct catalog_context *context,
                             const struct catalog_warehouse *warehouse,
                             const struct catalog_ident *ident, struct str location, bool may_equal,
                             bool *out);
+/* Whether another namespace lies in the folder that a new namespace would get by its name. */
+status catalog_folder_is_taken(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               const struct catalog_ident *ident, bool *out);
 /* Whether a location lies inside a folder, or is that folder. Both may have any spelling. */
 bool catalog_is_within(struct catalog_context *context, struct str location, struct str folder);
 /* The location of a table. */

@@ -13,6 +13,7 @@
 #include "state/catalog/names.h"
 
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/hive/siblings.h"
 
 enum { NAME_SIZE_MAX = 4096 };
 
@@ -197,7 +198,7 @@ status names__must_not_be_hive(struct catalog_context *context, const struct cat
     uint64_t id = 0;
     TRY(names__row(context, &key, place->ident.name, &row, &id));
     return row == NULL
-               ? OK
+               ? siblings__check_name(context, place)
                : FAIL(context->diag, ALREADY_EXISTS,
                       "Hive table with same name already exists: %.*s", STR_ARG(place->dotted));
 }

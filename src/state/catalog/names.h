@@ -15,7 +15,7 @@ status names__row(struct catalog_context *context, const struct key *key, struct
                   const struct json **out, uint64_t *out_id);
 status names__put(struct catalog_context *context, const struct key *key, struct str name,
                   uint64_t id);
-/* ALREADY_EXISTS: a Hive table has the name. */
+/* ALREADY_EXISTS: a Hive table has the name, or a table elsewhere in the Metastore. */
 status names__must_not_be_hive(struct catalog_context *context, const struct catalog__place *place);
 /* The row, id and parent's id of a namespace; NO_SUCH_NAMESPACE. The root has no row and id 0. */
 status names__namespace_row(struct catalog_context *context, uint32_t warehouse,

@@ -9,6 +9,7 @@
  * S2  A namespace that holds children, tables or views cannot be dropped, so no row is orphaned.
  * S3  Both rows of a namespace are written and deleted together.
  */
+#include "state/catalog/hive/siblings.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/operations.h"
 
@@ -81,11 +82,12 @@ OPERATION(operation__namespace_create)
     TRY(properties__write(context, warehouse, &ident, json_get(body, "properties"), &w));
     TRY(buf_finish(&properties, "namespace properties", context->diag));
     TRY(free_below(context, warehouse->id, &ident, &parent));
+    TRY(rows__parse(context, buf_view(&properties), &stored));
+    TRY(siblings__check_namespace(context, warehouse, &ident, NULL, stored));
     TRY(catalog__next_id(context, warehouse->id, &id));
     struct str name = ident.levels[ident.level_count - 1];
     TRY(namespace__row_put(context, warehouse->id, parent, id, name, buf_view(&properties)));
     TRY(id_row_put(context, warehouse->id, parent, id, name));
-    TRY(rows__parse(context, buf_view(&properties), &stored));
     return answer(context, warehouse, &ident, stored, out);
 }
 
@@ -154,6 +156,7 @@ OPERATION(operation__namespace_drop)
     TRY(load_row(context, request, warehouse, &row, &id, &parent));
     TRY(catalog__dotted(context, &request->ident, &dotted));
     TRY(must_be_empty(context, warehouse->id, id, dotted));
+    TRY(siblings__check_drop(context, warehouse, &request->ident, json_get(row, "properties")));
     TRY(protect__drop(context, warehouse->id, id, "Namespace", dotted, request->force));
     struct str name = request->ident.levels[request->ident.level_count - 1];
     struct key by_name = key_child(warehouse->id, KEY_NAMESPACE, parent, name);

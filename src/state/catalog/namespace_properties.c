@@ -7,6 +7,7 @@
  * answer keep the order of the request. A key that is to be removed twice is reported once.
  */
 #include "state/catalog/claims/claims.h"
+#include "state/catalog/hive/siblings.h"
 #include "state/catalog/operations.h"
 
 #include <stdlib.h>
@@ -297,9 +298,10 @@ static status change_read(struct catalog_context *context, const struct catalog_
 
 static status change_put(struct catalog_context *context, const struct catalog_request *request,
                          const struct catalog_warehouse *warehouse, uint64_t id, uint64_t parent,
-                         const struct change *change)
+                         const struct change *change, const struct json *before)
 {
     const struct property *location = find(&change->present, STR("location"));
+    const struct json *after = NULL;
     struct buf buf = rows__buf(context);
     struct json_writer w;
     json_writer_init(&w, &buf);
@@ -310,6 +312,8 @@ static status change_put(struct catalog_context *context, const struct catalog_r
         TRY(write_own_folder(context, warehouse, &request->ident, &w));
     jw_end(&w);
     TRY(buf_finish(&buf, "namespace properties", context->diag));
+    TRY(rows__parse(context, buf_view(&buf), &after));
+    TRY(siblings__check_namespace(context, warehouse, &request->ident, before, after));
     struct str name = request->ident.levels[request->ident.level_count - 1];
     return namespace__row_put(context, warehouse->id, parent, id, name, buf_view(&buf));
 }
@@ -329,6 +333,6 @@ OPERATION(operation__namespace_properties)
     if (change.kept_count > PROPERTIES_MAX)
         return FAIL(context->diag, INVALID, "A namespace has at most %d properties",
                     PROPERTIES_MAX);
-    TRY(change_put(context, request, warehouse, id, parent, &change));
+    TRY(change_put(context, request, warehouse, id, parent, &change, json_get(row, "properties")));
     return respond(context, &change, out);
 }

@@ -115,7 +115,6 @@ OPERATION(operation__table_register)
     TRY(catalog__place_find(context, warehouse, &ident, &place));
     if (request->hive != NULL && request->hive->kind == CATALOG_HIVE_ADOPTION)
         TRY(hive__give_way(context, &place));
-    TRY(hive__need_free_name(context, &place));
     TRY(overwritten(context, &place, overwrite, &old_id));
     if (old_id != 0) {
         TRY(table__lock_check_name(context, &place, old_id));

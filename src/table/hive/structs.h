@@ -87,6 +87,8 @@ enum {
 #define HIVE_METADATA_LOCATION "metadata_location"
 /* In the environment of create_table: the table comes from a Metastore that may still use it. */
 #define HIVE_IMPORTED "tarn.imported"
+/* Parameters with this beginning have values of the table's columns. */
+#define HIVE_SPARK_COLUMN_STATISTICS "spark.sql.statistics.colStats."
 /* With HIVE_IMPORTED: an Iceberg table replaces the table that has its name. */
 #define HIVE_OVERWRITE "tarn.overwrite"
 /* In the environment, or as a parameter: the Metastore is not to count the table's files. */

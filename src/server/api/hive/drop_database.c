@@ -46,7 +46,6 @@ static status drop_tables(struct hive_call *self)
     return OK;
 }
 
-/* If a check fails, the drop itself is refused for the same reason, and leaves its audit record. */
 static status check_namespace(struct hive_call *self)
 {
     struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_DROP);
@@ -60,8 +59,17 @@ static status check_namespace(struct hive_call *self)
     TRY(hive__list_tables_here(self, &names));
     TRY(catalog_hive_functions(&self->context, self->warehouse.id, self->table.database, STR(""),
                                &functions));
-    if (is_protected || (!hive__flag(self, 'k') && names.size + functions.size > 0))
-        return hive__submit(self, &request);
+    if (is_protected)
+        return FAIL(self->diag, PROTECTED,
+                    "Nothing was dropped, since the database %.*s is protected: take the "
+                    "protection away first",
+                    STR_ARG(str_cut(self->table.database, 128)));
+    /* Spark recognizes the first sentence. */
+    if (!hive__flag(self, 'k') && names.size + functions.size > 0)
+        return FAIL(self->diag, NAMESPACE_NOT_EMPTY,
+                    "Database %.*s is not empty. Drop its %s first.",
+                    STR_ARG(str_cut(self->table.database, 128)),
+                    names.size > 0 ? "tables" : "Hive functions");
     if (functions.size > 0)
         TRY(hive__check(self, &change));
     return catalog_hive_check_contents(&self->context, self->warehouse.id, self->table.database,

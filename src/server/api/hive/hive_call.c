@@ -206,8 +206,6 @@ status hive__submit(struct hive_call *self, const struct catalog_request *reques
 {
     struct api_call *call = &self->call;
 
-    self->hive.members = self->members;
-    self->hive.member_count = self->member_count;
     if (hive__is_rehearsal(self))
         return rehearse(self, *request);
     hive__pause(self);

@@ -11,6 +11,7 @@
 #include "server/background/offload/offload.h"
 #include "server/background/removal/hive_leftovers.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/hive/siblings.h"
 
 #include <inttypes.h>
 
@@ -135,8 +136,6 @@ status hive__try(struct hive_call *self, const struct catalog_request *request);
 
 /* --- members.c: the warehouses of one catalog --- */
 
-/* Marks a namespace that only holds tables of a database in another warehouse. */
-#define HIVE_EXTENSION "hive.extension"
 /* Sets self->members. */
 status hive__find_members(struct hive_call *self, const struct catalog_warehouse *home);
 /* The member that has the database; the first one if none has it. */
@@ -308,6 +307,9 @@ hive_run hive__set_statistics, hive__delete_statistics, hive__get_column_statist
 /* If the call asks for it, adds the field `id` with all statistics to the struct that was written
  * last. `partition` is empty for the table's. */
 status hive__attach_statistics(struct hive_call *self, int id, struct str partition);
+/* Writes the fields of a Hive table, without Spark's column statistics unless the caller may read
+ * the table. */
+status hive__write_readable_row(struct hive_call *self, struct buf *out);
 /* Gives a table without partitions the number and the size of its files. Takes a new snapshot. */
 status hive__count_files(struct hive_call *self, struct str location, bool is_new,
                          struct hive_value *ret_table);

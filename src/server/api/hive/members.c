@@ -35,14 +35,15 @@ status hive__member_of_database(struct hive_call *self, struct catalog_context *
                                 struct str database, const struct catalog_warehouse **out)
 {
     *out = self->members;
-    for (size_t i = 0; self->member_count > 1 && database.size > 0 && i < self->member_count; i++) {
+    if (database.size == 0 || str_is(database, HIVE_DEFAULT_DATABASE))
+        return OK;
+    for (size_t i = 0; self->member_count > 1 && i < self->member_count; i++) {
         const struct json *properties = NULL;
         TRY(catalog_hive_database(context, self->members[i].id, database, &properties));
-        bool is_extension = json_get(properties, HIVE_EXTENSION) != NULL;
-        if (properties == NULL || (is_extension && str_is(database, HIVE_DEFAULT_DATABASE)))
+        if (properties == NULL)
             continue;
         *out = &self->members[i];
-        if (!is_extension)
+        if (json_get(properties, HIVE_EXTENSION) == NULL)
             break;
     }
     return OK;

@@ -89,20 +89,50 @@ static status wanted_columns(struct hive_call *self, struct columns *out)
 
 /* --- reading --- */
 
-static status readable_columns(struct hive_call *self, struct columns *out)
+static status may_read(struct hive_call *self, bool *out)
 {
     struct access_object warehouse = access_warehouse_of(&self->warehouse), table;
     const struct catalog_ident ident = {&self->table.database, 1, self->table.name};
     struct access_held held = {.privileges = PRIVILEGE_READ};
 
-    *out = (struct columns){NULL};
-    if (self->table.object != CATALOG_HIVE_OWN)
-        return OK;
     if (self->access.is_enforced) {
         TRY(access_find(&self->access, &warehouse, ACCESS_TABLE, &ident, &table));
         TRY(access_held(&self->access, &table, &held));
     }
-    return (held.privileges & PRIVILEGE_READ) != 0 ? wanted_columns(self, out) : OK;
+    *out = (held.privileges & PRIVILEGE_READ) != 0;
+    return OK;
+}
+
+static status readable_columns(struct hive_call *self, struct columns *out)
+{
+    bool is_allowed = false;
+
+    *out = (struct columns){NULL};
+    if (self->table.object == CATALOG_HIVE_OWN)
+        TRY(may_read(self, &is_allowed));
+    return is_allowed ? wanted_columns(self, out) : OK;
+}
+
+status hive__write_readable_row(struct hive_call *self, struct buf *out)
+{
+    struct hive_value row = self->table.table, value;
+    bool is_allowed = true;
+
+    if (memmem(row.bytes.data, row.bytes.size, HIVE_SPARK_COLUMN_STATISTICS,
+               sizeof(HIVE_SPARK_COLUMN_STATISTICS) - 1) != NULL)
+        TRY(may_read(self, &is_allowed));
+    if (is_allowed) {
+        buf_str(out, str_slice(row.bytes, 0, row.bytes.size - 1));
+        return OK;
+    }
+    hive_put_fields(out, row, HIVE_BIT(TABLE_PARAMETERS));
+    struct hive_items map = hive_map_begin(out, TABLE_PARAMETERS);
+    for (struct hive_iter iter = hive_iter(hive_field(row, TABLE_PARAMETERS, HIVE_MAP));
+         hive_next(&iter, &value);)
+        if (!str_starts(hive_as_text(iter.key), STR(HIVE_SPARK_COLUMN_STATISTICS)))
+            hive_map_put(out, &map, hive_as_text(iter.key), hive_as_text(value));
+    hive_items_end(out, map);
+    return OK;
 }
 
 static status open_table(struct hive_call *self, struct columns *out)

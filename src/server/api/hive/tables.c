@@ -328,6 +328,8 @@ static status describe_change(struct hive_call *self, struct catalog_request *ou
                hive_equal(was, is) && !self->hive.cascades ? CATALOG_HIVE_STATISTICS
                                                            : CATALOG_HIVE_ALTER);
     catalog_hive_property_updates(before, after, &body);
+    if (hive_deletes_files(new) && !hive_deletes_files(old))
+        buf_str(&body, STR(",{\"action\":\"" CATALOG_HIVE_OWN_FILES "\"}"));
     if (!str_eq(hive_location(old), hive_location(new))) {
         buf_str(&body, STR(",{\"action\":\"set-location\",\"location\":"));
         json_write_string(&body, hive_location(new));

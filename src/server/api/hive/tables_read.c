@@ -124,7 +124,7 @@ status hive__write_table(struct hive_call *self, bool awaits_file, struct buf *o
     hive_put_text(out, TABLE_NAME, table->name);
     hive_put_text(out, TABLE_DATABASE, table->database);
     if (table->object == CATALOG_HIVE_OWN)
-        buf_str(out, str_slice(table->table.bytes, 0, table->table.bytes.size - 1));
+        TRY(hive__write_readable_row(self, out));
     else
         TRY(put_iceberg(self, awaits_file, out));
     hive_put_text(out, TABLE_CATALOG, table->catalog);

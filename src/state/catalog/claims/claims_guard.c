@@ -17,6 +17,7 @@
  */
 #include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/lookup.h"
+#include "state/catalog/removal/owner.h"
 
 /* G3. The folder of a partition has a '=' in its name. */
 bool claims__is_named_for_table(struct str path)
@@ -90,6 +91,10 @@ status claims__guard_location(struct catalog_context *context,
     TRY(claims__is_own(context, warehouse->id, owner.id, path, &found));
     if (found)
         return OK;
+    if (str_is(path, MARKER_FOLDER) || str_starts(path, STR(MARKER_FOLDER "/"))) {
+        *out = "tarn keeps its own files there";
+        return OK;
+    }
     if (!warehouse->shares_locations)
         TRY(claims__is_in_folder_of_other(context, warehouse->id, owner.id, path, &found));
     if (found)

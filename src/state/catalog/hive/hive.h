@@ -19,7 +19,8 @@
 #define CATALOG_HIVE_REMOVE "x-remove-partitions"
 #define CATALOG_HIVE_REDEFINE "x-alter-partitions"
 #define CATALOG_HIVE_TRUNCATE "x-truncate"
-#define CATALOG_HIVE_PLACE "x-use-location" /* of a partition outside its table's folder */
+#define CATALOG_HIVE_OWN_FILES "x-let-delete-files" /* a later drop deletes the files */
+#define CATALOG_HIVE_PLACE "x-use-location"         /* of a partition outside its table's folder */
 
 enum catalog_hive_kind {
     CATALOG_HIVE_TABLE,    /* creates, changes, renames or drops a Hive table or function */
@@ -68,9 +69,6 @@ struct catalog_hive {
     bool merges;                /* They are those of further rows. */
     struct str old_function;    /* the name of a function that goes; may be empty */
     struct hive_value function; /* a function that comes; may be absent */
-    /* All warehouses of the caller's catalog. A new name must be free in each. */
-    const struct catalog_warehouse *members;
-    size_t member_count;
     /* What is to be deleted: one for the table, or one for each change that loses files. */
     struct catalog_leftover *left;
     const struct catalog_leftover *copies; /* of a move */

@@ -77,8 +77,6 @@ status hive__take_copies(struct catalog_context *context);
 /* 0 deletes the name. */
 status hive__set_name(struct catalog_context *context, const struct catalog__place *place,
                       uint64_t id);
-/* ALREADY_EXISTS: another warehouse of the caller's catalog has the name. */
-status hive__need_free_name(struct catalog_context *context, const struct catalog__place *place);
 /* ILLEGAL_ARGUMENT: Hive's clients could not ask for the name. */
 status hive__check_name(struct catalog_context *context, const struct catalog_ident *ident);
 status hive__get_number(struct catalog_context *context, const struct key *key, uint64_t *out);

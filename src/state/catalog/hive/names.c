@@ -101,21 +101,6 @@ status hive__check_name(struct catalog_context *context, const struct catalog_id
                 "without capital letters");
 }
 
-status hive__need_free_name(struct catalog_context *context, const struct catalog__place *place)
-{
-    for (size_t i = 0; context->hive != NULL && i < context->hive->member_count; i++) {
-        struct catalog_hive_table other = {context->hive->members[i].id,
-                                           .database = place->ident.levels[0],
-                                           .name = place->ident.name};
-        if (other.warehouse != place->warehouse.id)
-            TRY(catalog_hive_find(context, &other));
-        if (other.object != CATALOG_HIVE_NONE)
-            return FAIL(context->diag, ALREADY_EXISTS, "Table already exists: %.*s",
-                        STR_ARG(place->dotted));
-    }
-    return OK;
-}
-
 /* --- lists --- */
 
 static status list_kind(struct catalog_context *context, const struct key *prefix,

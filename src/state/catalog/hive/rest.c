@@ -105,6 +105,8 @@ status hive__describe(struct catalog_context *context, const struct catalog_hive
     jw_put_object(&w, "properties");
     for (struct hive_iter iter = hive_iter(hive_field(row, TABLE_PARAMETERS, HIVE_MAP));
          hive_next(&iter, &value);) {
+        if (str_starts(hive_as_text(iter.key), STR(HIVE_SPARK_COLUMN_STATISTICS)))
+            continue;
         jw_key_str(&w, readable(hive_as_text(iter.key)));
         jw_str(&w, readable(hive_as_text(value)));
     }

@@ -83,6 +83,24 @@ static status put_properties(struct catalog_context *context, const struct key *
     return rows__put(context, key, &text);
 }
 
+/* For a format that Hive cannot read, Spark sends a made-up location, and keeps the files in the
+ * folder of the option `path`. */
+static status claim_spark_path(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               const struct catalog_hive_table *table)
+{
+    struct hive_value wanted = context->hive->table;
+    struct str path = hive_spark_path(wanted);
+
+    if (path.size == 0 || hive_is_view(wanted) || str_eq(path, hive_spark_path(table->table)))
+        return OK;
+    struct str folder = catalog_hive_place(context->arena, warehouse, path);
+    if (folder.data == NULL ||
+        str_eq(folder, catalog_hive_place(context->arena, warehouse, hive_location(wanted))))
+        return OK;
+    return claims__take_for_hive(context, warehouse, table->id, folder, false);
+}
+
 static status put_table(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                         const struct catalog_hive_table *table)
 {
@@ -102,6 +120,7 @@ static status put_table(struct catalog_context *context, const struct catalog_wa
         (!hive_is_view(wanted) && hive_owns_files(wanted) != hive_owns_files(table->table)))
         TRY(claims__take_for_hive(context, warehouse, table->id, location,
                                   hive_owns_files(wanted)));
+    TRY(claim_spark_path(context, warehouse, table));
     TRY(kv_put(context->batch, key_str(&key), wanted.bytes, context->diag));
     key = key_part(warehouse->id, KEY_TABLE, table->id, PART_PROPERTIES);
     return put_properties(context, &key, wanted);
@@ -113,7 +132,6 @@ static status create(struct catalog_context *context, const struct catalog__plac
 
     TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_3_5, "a Hive table", context->diag));
     TRY(catalog__name_must_be_free(context, place, CATALOG_OBJECT_TABLE));
-    TRY(hive__need_free_name(context, place));
     TRY(catalog__next_id(context, table.warehouse, &table.id));
     TRY(put_table(context, &place->warehouse, &table));
     TRY(owner_set_imported(context, table.warehouse, table.id,
@@ -226,7 +244,6 @@ static status rename_to(struct catalog_context *context, const struct catalog__p
     TRY(catalog__ident_parse(context, destination, "a rename destination", &ident));
     TRY(hive__check_name(context, &ident));
     TRY(catalog__place_find(context, &place->warehouse, &ident, &to));
-    TRY(hive__need_free_name(context, &to));
     TRY(catalog__name_must_be_free(context, &to, CATALOG_OBJECT_TABLE));
     TRY(hive__set_name(context, place, 0));
     return hive__set_name(context, &to, context->hive->id);
