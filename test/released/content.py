@@ -496,6 +496,25 @@ def hive_tables(m: Maker, catalog: RestCatalog) -> None:
     catalog.register_table(("ns", "hudi"), f"file://{hudi.folder}/.hoodie")
 
 
+def hive_details(m: Maker) -> None:
+    """A function and column statistics; Hive tables that are protected, imported, truncated and
+    restorable; and a table that lies in another warehouse than its database."""
+    hive, t = door.over_http(m.uri), door.t
+    hive.create_function(door.function("upper"))
+    hive.update_partition_column_statistics(door.statistics("parts", 1, 5, "y=2/c=c"))
+    m.cli("protect", "table", "ns.parts")
+    hive.create_table_with_environment_context(
+        door.table("imported"), t.EnvironmentContext({"tarn.imported": "true"}))
+    for name in ("truncated", "restorable"):
+        hive.create_table(door.table(name))
+        door.put(door.get(hive, name).sd.location, rows(0))
+    hive.truncate_table("ns", "truncated", None)
+    hive.update_table_column_statistics(door.statistics("truncated", 1, 2))
+    m.cli("table", "drop", "ns.restorable", "--purge", "--yes")
+    m.cli("warehouse", "update", "lake", "--hive-includes", "polar")
+    hive.create_table(door.table("apart", location=f"file://{m.root}/polar/apart"))
+
+
 def borrowed_and_imported(m: Maker, catalog: RestCatalog) -> None:
     """Two tables with the files of a third, of which one is revoked, and an imported table."""
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["lent"]})
@@ -767,6 +786,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     compacted(m, catalog)
     delta_tables(m, catalog)
     hive_tables(m, catalog)
+    hive_details(m)
     borrowed_and_imported(m, catalog)
     restored_and_condemned(m, catalog)
     costs(m)

@@ -90,7 +90,7 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     found: list[Expectation] = []
     for path in [*paths(address), *DELTA_PATHS, "/management/v1/cost/prices",
                  "/management/v1/cost?table=shop.orders", f"{LAKE}/ownership",
-                 f"{LAKE}/files/restored",
+                 f"{LAKE}/files/restored", f"{LAKE}/namespaces/ns/tables/parts/protection",
                  f"{LAKE}/namespaces/lent/tables/lender/borrowers"]:
         answer = exchange(address, "GET", path)
         expected: Expectation = {"ask": ["GET", path], "status": answer.status}
@@ -108,7 +108,10 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
                       "answer": {"events": [AMONG, *events["events"]]},
                       "until-ms": int(time.time() * 1000) + 6 * DAY_MS})
     for call in (["get_database", "ns"], ["get_all_tables", "ns"], ["get_table", "ns", "parts"],
-                 ["get_partitions_by_filter", "ns", "parts", "y > 0", -1]):
+                 ["get_partitions_by_filter", "ns", "parts", "y > 0", -1],
+                 ["get_function", "ns", "upper"], ["get_table", "ns", "apart"],
+                 ["get_table_column_statistics", "ns", "truncated", "id"],
+                 ["get_partition_column_statistics", "ns", "parts", "y=2/c=c", "id"]):
         found.append({"hive": call, "answer": hive(address, *call)})
     for item in again:
         if item.get("answer") == {}:
