@@ -89,12 +89,13 @@ def run_sql(server, statements):
     server.wait_until(lambda: not more.exists(), 3600)
 
 
-def client_tests(port, root, tests):
-    """Runs Hive's tests, each CLASS or CLASS.METHOD; their number, and why each failed."""
+def client_tests(port, root, tests, external="w-external"):
+    """Runs Hive's tests, each CLASS or CLASS.METHOD; their number, and why each failed. `external`
+    is the server's folder for external tables."""
     folder, jars = runner.scratch("tarn-judge-"), f"{ENGINES}/metastore/lib/*"
     site(folder, {"metastore.thrift.uris": f"thrift://127.0.0.1:{port}",
                   "metastore.warehouse.dir": f"file://{root}/w",
-                  "metastore.warehouse.external.dir": f"file://{root}/w-external"})
+                  "metastore.warehouse.external.dir": f"file://{root}/{external}"})
     subprocess.run(["javac", "-proc:none", "-cp", jars, "-d", folder,
                     HERE / "peer/MetaStoreFactoryForTests.java"], check=True)
     said = subprocess.run(

@@ -26,7 +26,7 @@ def test_client_tests_of_hive():
     java.require("metastore")
     with door.started(is_production=False) as lake:
         lake.catalog.create_namespace("default", {"location": f"file://{lake.root}/w"})
-        count, ours = java.client_tests(lake.hive_port, lake.root, CLASSES)
+        count, ours = java.client_tests(lake.hive_port, lake.root, CLASSES, external="w")
     groups = tomllib.loads((java.HERE / "peer/exceptions.toml").read_text())["exception"]
     patterns = [each for group in groups for each in group["tests"]]
     assert not [each for each in patterns if not fnmatch.filter(ours, each)], "an exception passes"

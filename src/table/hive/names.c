@@ -48,6 +48,16 @@ bool hive_is_valid_name(struct str name)
     return name.size > 0 && name.size <= NAME_SIZE_MAX;
 }
 
+bool hive_is_word(struct str name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        char c = name.data[i], lower = (char)(c | 0x20);
+        if (c != '_' && (c < '0' || c > '9') && (lower < 'a' || lower > 'z'))
+            return false;
+    }
+    return hive_is_valid_name(name);
+}
+
 /* --- patterns --- */
 
 struct wildcards {

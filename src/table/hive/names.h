@@ -16,6 +16,8 @@ struct str hive_normal_name(struct arena *arena, struct str name);
 bool hive_can_name(struct str name);
 /* Whether Hive takes it as the name of a new database or table. */
 bool hive_is_valid_name(struct str name);
+/* A valid name that has only letters, digits and underscores. */
+bool hive_is_word(struct str name);
 
 /* `a|b*`: one of the parts must match, in any case. `*` is any text, and `.` any character. */
 bool hive_pattern_matches(struct str pattern, struct str name);

@@ -110,17 +110,21 @@ static status write_database(struct hive_call *self)
     TRY(load(self, &properties));
     TRY(folder_of(self, properties, &text));
     hive_put_text(out, DATABASE_NAME, self->table.database);
-    hive_put_text(out, DATABASE_DESCRIPTION, text_of(properties, "comment"));
+    /* Hive describes its own "default" so. */
+    bool is_as_hives = is_default(self) && text_of(properties, "comment").data == NULL &&
+                       text_of(properties, OWNER).data == NULL;
+    hive_put_text(out, DATABASE_DESCRIPTION,
+                  is_as_hives ? STR("Default Hive database") : text_of(properties, "comment"));
     hive_put_text(out, DATABASE_LOCATION, text);
     struct hive_items parameters = hive_map_begin(out, DATABASE_PARAMETERS);
     for (struct json_iter iter = json_iter(properties); json_next(&iter, &name, &value);)
         if (!is_own_property(name) && json_as_str(value, &text))
             hive_map_put(out, &parameters, name, text);
     hive_items_end(out, parameters);
-    hive_put_text(out, DATABASE_OWNER, text_of(properties, OWNER));
+    hive_put_text(out, DATABASE_OWNER, is_as_hives ? STR("public") : text_of(properties, OWNER));
     for (int i = 1; i < (int)COUNTOF(owner_types); i++)
         type = str_is(text_of(properties, OWNER_TYPE), owner_types[i]) ? i : type;
-    hive_put_number(out, HIVE_I32, DATABASE_OWNER_TYPE, type);
+    hive_put_number(out, HIVE_I32, DATABASE_OWNER_TYPE, is_as_hives ? 2 : type);
     hive_put_text(out, DATABASE_CATALOG, self->table.catalog);
     (void)str_to_i64(text_of(properties, CREATED), &created_s);
     hive_put_number(out, HIVE_I32, DATABASE_CREATED, created_s);
@@ -233,13 +237,13 @@ static status write_properties(struct hive_call *self, struct hive_value databas
     return OK;
 }
 
-static status create(struct hive_call *self, struct hive_value database, bool is_extension)
+static status describe_new(struct hive_call *self, struct hive_value database, bool is_extension,
+                           struct catalog_request *out)
 {
-    struct catalog_request request = hive__request(self, CATALOG_NAMESPACE_CREATE);
     struct buf body = hive__buf(self);
     struct json_writer w;
-    struct str folder;
 
+    *out = hive__request(self, CATALOG_NAMESPACE_CREATE);
     json_writer_init(&w, &body);
     jw_object(&w);
     jw_put_array(&w, "namespace");
@@ -251,7 +255,44 @@ static status create(struct hive_call *self, struct hive_value database, bool is
         is_extension ? STR("true") : arena_printf(self->arena, "%" PRId64, hive__now_s(self)));
     jw_end(&w);
     jw_end(&w);
-    TRY(hive__parse(self, &body, &request.body));
+    return hive__parse(self, &body, &out->body);
+}
+
+/* Hive puts a new database into the folder of "default". If that folder was chosen, as by an
+ * import, tarn keeps this layout for a caller who may use the folder. */
+static status place_as_hive(struct hive_call *self, struct hive_value database,
+                            struct catalog_request *ret_request)
+{
+    struct buf placed = hive__buf(self);
+    const struct json *properties = NULL;
+    struct catalog_request request;
+    struct str folder, name = self->table.database;
+
+    TRY(catalog_hive_database(&self->context, self->warehouse.id, STR(HIVE_DEFAULT_DATABASE),
+                              &properties));
+    struct str root = text_of(properties, "location");
+    if (root.size == 0 || str_ends(root, STR("/" HIVE_DEFAULT_DATABASE)) || !hive_is_word(name))
+        return OK;
+    TRY(TEXT_PRINTF(self->arena, folder, self->diag, "%.*s/%.*s.db", STR_ARG(root), STR_ARG(name)));
+    hive_put_text(&placed, DATABASE_LOCATION, folder);
+    hive_put_fields(&placed, database, HIVE_BIT(DATABASE_LOCATION));
+    hive_put_end(&placed);
+    TRY(buf_finish(&placed, "a database", self->diag));
+    TRY(describe_new(self, hive_struct_of(buf_view(&placed)), false, &request));
+    if (is_ok(hive__check(self, &request)))
+        ret_request->body = request.body;
+    diag_reset(self->diag);
+    return OK;
+}
+
+static status create(struct hive_call *self, struct hive_value database, bool is_extension)
+{
+    struct catalog_request request;
+    struct str folder;
+
+    TRY(describe_new(self, database, is_extension, &request));
+    if (database.type != HIVE_ABSENT && hive_text(database, DATABASE_LOCATION).size == 0)
+        TRY(place_as_hive(self, database, &request));
     TRY(hive__submit(self, &request));
     if (is_ok(hive__database_folder(self, &folder)))
         hive__make_folder(self, folder);

@@ -150,11 +150,11 @@ static status take_given(struct hive_call *self, struct str catalog, struct hive
         hive_number(given, FUNCTION_TYPE, 0) == 0)
         return FAIL(self->diag, INVALID,
                     "A function needs a name, a database, an owner type and a function type");
-    if (!hive_is_valid_name(str_trim(name)) || hive_text(given, FUNCTION_CLASS).data == NULL ||
+    if (!hive_is_word(str_trim(name)) || hive_text(given, FUNCTION_CLASS).data == NULL ||
         given.bytes.size > FUNCTION_BYTES_MAX)
         return THROW(self, 'I',
-                     "A function needs a class and a name of at most %d ASCII characters, and has "
-                     "at most 1 MiB",
+                     "A function needs a class and a name of at most %d letters, digits and "
+                     "underscores, and has at most 1 MiB",
                      NAME_SIZE_MAX);
     TRY(hive__name(self, catalog, database, name));
     TRY(hive__database_folder(self, &folder));

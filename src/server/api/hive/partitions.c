@@ -85,6 +85,14 @@ static bool has_own_files(struct hive_call *self, const struct catalog_hive_chan
            str_eq_nocase(hive__place(self, usual), hive__place(self, change->before));
 }
 
+/* Hadoop cannot open a location such as host:80/folder. */
+static bool has_broken_scheme(struct str location)
+{
+    ptrdiff_t colon = str_find(location, ':'), slash = str_find(location, '/');
+
+    return colon >= 0 && slash > colon + 1;
+}
+
 /* Completes a change that has its name, `before` and, if it must be there, its location. */
 static status put(struct hive_call *self, struct changes *changes,
                   struct catalog_hive_change change, struct hive_value given, int64_t created_s)
@@ -106,6 +114,9 @@ static status put(struct hive_call *self, struct changes *changes,
         return FAIL(self->diag, INVALID, "The partition cannot be stored: %s", defect);
     if (change.location.size == 0)
         TRY(hive__spell(self, hive_text(storage, STORAGE_LOCATION), &change.location));
+    if (has_broken_scheme(change.location) && !str_eq(change.location, change.before))
+        return FAIL(self->diag, INVALID, "The location %.*s is neither a path nor a URI",
+                    STR_ARG(str_cut(change.location, 200)));
     if (is_view && change.location.size > 0)
         return FAIL(self->diag, INVALID, "Cannot specify location for a view partition");
     if (change.location.size == 0 && change.before.data != NULL)
@@ -289,6 +300,8 @@ static status write_unshared(struct hive_call *self, struct hive_value spec, str
     if (hive_storage_defect(storage) != NULL)
         return FAIL(self->diag, INVALID, "The partition cannot be stored: %s",
                     hive_storage_defect(storage));
+    if (base.size == 0 && !hive_is_view(self->table.table))
+        return FAIL(self->diag, INVALID, "The shared storage of a PartitionSpec needs a location");
     if (base.size > 0 && hive_text(part, PATH).data != NULL)
         TRY(TEXT_PRINTF(self->arena, location, self->diag, "%.*s%.*s", STR_ARG(base),
                         STR_ARG(hive_text(part, PATH))));
@@ -313,11 +326,15 @@ status hive__add_partition_specs(struct hive_call *self)
         struct hive_value shared = hive_field(spec, SPEC_SHARED, HIVE_STRUCT);
         struct hive_iter iter =
             hive_iter(hive_field(hive_field(spec, SPEC_LIST, HIVE_STRUCT), 1, HIVE_LIST));
+        struct str database = hive_text(spec, SPEC_DATABASE), table = hive_text(spec, SPEC_TABLE);
+        if (database.data == NULL || table.data == NULL)
+            return FAIL(self->diag, INVALID, "A PartitionSpec needs a database and a table");
+        TRY(hive__name(self, hive_text(spec, SPEC_CATALOG), database, table));
+        TRY(hive__find(self, CATALOG_TABLE_LOAD));
         for (; iter.item_type == HIVE_STRUCT && hive_next(&iter, &part); list.count++) {
             if (shared.type != HIVE_ABSENT ||
-                !str_eq_nocase(hive_text(spec, SPEC_DATABASE),
-                               hive_text(part, PARTITION_DATABASE)) ||
-                !str_eq_nocase(hive_text(spec, SPEC_TABLE), hive_text(part, PARTITION_TABLE)))
+                !str_eq_nocase(database, hive_text(part, PARTITION_DATABASE)) ||
+                !str_eq_nocase(table, hive_text(part, PARTITION_TABLE)))
                 return FAIL(
                     self->diag, INVALID,
                     "A PartitionSpec has one list, with partitions of the table that it names");
