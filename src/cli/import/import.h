@@ -88,6 +88,8 @@ status import_add_namespace(struct import_plan *plan, const struct name *name,
                             struct str properties, struct diag *diag);
 /* Makes the list of namespaces complete: parents, and those that only objects name. */
 status import_complete(struct import_plan *plan, struct diag *diag);
+/* "file:/a", "file:///a", "/a" and "/a/" are one place. */
+bool import_same_place(struct str a, struct str b);
 
 /* --- sources --- */
 
@@ -113,9 +115,6 @@ status import_from_rest(struct import_plan *plan, struct remote *remote, struct 
 status import_from_hive(struct import_plan *plan, const char *address, struct diag *diag);
 
 /* --- import_run.c --- */
-
-/* "file:/a", "file:///a", "/a" and "/a/" are one place. */
-bool import_same_place(struct str a, struct str b);
 
 struct import_run {
     struct cli *cli;

@@ -185,3 +185,22 @@ status import_complete(struct import_plan *plan, struct diag *diag)
     merge_namespaces(plan);
     return OK;
 }
+
+static struct str bare_location(struct str location)
+{
+    if (str_starts(location, STR("file:")))
+        location = str_from_pos(location, 5);
+    if (str_starts(location, STR("s3:")) || str_starts(location, STR("s3a:")) ||
+        str_starts(location, STR("s3n:")))
+        location = str_from_pos(location, (size_t)str_find(location, ':'));
+    while (location.size > 1 && location.data[0] == '/' && location.data[1] == '/')
+        location = str_from_pos(location, 1);
+    while (location.size > 1 && location.data[location.size - 1] == '/')
+        location.size--;
+    return location;
+}
+
+bool import_same_place(struct str a, struct str b)
+{
+    return str_eq(bare_location(a), bare_location(b));
+}

@@ -53,25 +53,6 @@ struct worker {
 
 /* --- one object --- */
 
-static struct str bare_location(struct str location)
-{
-    if (str_starts(location, STR("file:")))
-        location = str_from_pos(location, 5);
-    if (str_starts(location, STR("s3:")) || str_starts(location, STR("s3a:")) ||
-        str_starts(location, STR("s3n:")))
-        location = str_from_pos(location, (size_t)str_find(location, ':'));
-    while (location.size > 1 && location.data[0] == '/' && location.data[1] == '/')
-        location = str_from_pos(location, 1);
-    while (location.size > 1 && location.data[location.size - 1] == '/')
-        location.size--;
-    return location;
-}
-
-bool import_same_place(struct str a, struct str b)
-{
-    return str_eq(bare_location(a), bare_location(b));
-}
-
 static bool is_in_log(const struct json *metadata, struct str location)
 {
     struct json_iter iter = json_iter(json_get(metadata, "metadata-log"));

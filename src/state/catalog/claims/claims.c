@@ -205,46 +205,12 @@ status claims__withdraw(struct catalog_context *context, uint32_t warehouse,
     return change(context, warehouse, owner, path, false);
 }
 
-static status need_claims(struct catalog_context *context,
-                          const struct catalog_warehouse *warehouse)
+status claims__need_list(struct catalog_context *context, const struct catalog_warehouse *warehouse)
 {
     return warehouse->has_claims
                ? OK
                : FAIL(context->diag, UNAVAILABLE,
                       "the list of locations is still being made after an upgrade; try again");
-}
-
-status claims__take(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                    struct claims_owner owner, struct str location)
-{
-    struct str path;
-    const char *why_not = NULL;
-    bool free = true;
-    bool is_emptied = false;
-    TRY(claims__path(context, warehouse, location, &path));
-    TRY(need_claims(context, warehouse));
-    TRY(claims__is_being_emptied(context, warehouse, path, &is_emptied));
-    if (is_emptied)
-        return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "The location %.*s is taken: files of a Hive table are still being deleted "
-                    "there, in it or around it. Try again later",
-                    STR_ARG(str_cut(location, 200)));
-    if (!warehouse->shares_locations)
-        TRY(claims__path_is_free(context, warehouse, owner, path, &free));
-    if (!free && context->shares_folder)
-        TRY(claims__may_join(context, warehouse->id, owner, path, &free));
-    if (free)
-        TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
-                                   &why_not));
-    else
-        why_not = "another table lies there, in it or around it. A dropped table counts until its "
-                  "time ends, or until `tarn undrop expire`";
-    if (why_not != NULL)
-        return FAIL(context->diag, ILLEGAL_ARGUMENT, "The location %.*s is taken: %s",
-                    STR_ARG(str_cut(location, 200)), why_not);
-    struct claims_owner shared = {.id = owner.id, .is_shared_folder = true};
-    TRY(change(context, warehouse->id, shared, path, false)); /* if it shared this folder */
-    return claims__put(context, warehouse->id, owner, path);
 }
 
 status claims__take_folder(struct catalog_context *context,
@@ -267,7 +233,7 @@ status claims__take_folder(struct catalog_context *context,
         TRY(claims__is_own(context, warehouse->id, owner.id, path, &is_own));
     if (is_own)
         return OK;
-    TRY(need_claims(context, warehouse));
+    TRY(claims__need_list(context, warehouse));
     if (!warehouse->shares_locations)
         TRY(claims__look_up(&search, path));
     if (search.count > 0)

@@ -103,7 +103,6 @@ status claims__note_partition(struct catalog_context *context, uint32_t warehous
 status claims__has_partition_of_other(struct catalog_context *context, uint32_t warehouse,
                                       uint64_t self, struct str path, bool looks_around, bool *out);
 
-/* claims_sharing.c: whether all other objects near the path lie exactly there, and the caller may
- * put a further table beside them. */
-status claims__may_join(struct catalog_context *context, uint32_t warehouse,
-                        struct claims_owner owner, struct str path, bool *out);
+/* claims.c. UNAVAILABLE: the warehouse has no list of locations yet. */
+status claims__need_list(struct catalog_context *context,
+                         const struct catalog_warehouse *warehouse);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * claims_sharing.c - tables that have exactly the same folder.
+ * claims_take.c - gives a table or view its location, alone or beside tables with the same folder.
  *
  * Iceberg's Hive clients derive a new table's folder from its name, and write there before they
  * call the catalog. So a job that builds a table and renames it comes to the same folder each
@@ -29,8 +29,10 @@ static status look_exactly(struct claims_search *search, struct str path, bool *
     return OK;
 }
 
-status claims__may_join(struct catalog_context *context, uint32_t warehouse,
-                        struct claims_owner owner, struct str path, bool *out)
+/* Whether all other objects near the path lie exactly there, and the caller may put a further table
+ * beside them. */
+static status may_join(struct catalog_context *context, uint32_t warehouse,
+                       struct claims_owner owner, struct str path, bool *out)
 {
     struct claims_search search = {context, warehouse,
                                    CLAIMS_TABLES | CLAIMS_VIEWS | CLAIMS_GUESTS | CLAIMS_HIVE,
@@ -52,6 +54,39 @@ status claims__may_join(struct catalog_context *context, uint32_t warehouse,
         *out = is_allowed && !other.has_delta_log && !other.is_followed;
     }
     return OK;
+}
+
+status claims__take(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                    struct claims_owner owner, struct str location)
+{
+    struct str path;
+    const char *why_not = NULL;
+    bool free = true;
+    bool is_emptied = false;
+    TRY(claims__path(context, warehouse, location, &path));
+    TRY(claims__need_list(context, warehouse));
+    TRY(claims__is_being_emptied(context, warehouse, path, &is_emptied));
+    if (is_emptied)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "The location %.*s is taken: files of a Hive table are still being deleted "
+                    "there, in it or around it. Try again later",
+                    STR_ARG(str_cut(location, 200)));
+    if (!warehouse->shares_locations)
+        TRY(claims__path_is_free(context, warehouse, owner, path, &free));
+    if (!free && context->shares_folder)
+        TRY(may_join(context, warehouse->id, owner, path, &free));
+    if (free)
+        TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
+                                   &why_not));
+    else
+        why_not = "another table lies there, in it or around it. A dropped table counts until its "
+                  "time ends, or until `tarn undrop expire`";
+    if (why_not != NULL)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT, "The location %.*s is taken: %s",
+                    STR_ARG(str_cut(location, 200)), why_not);
+    struct claims_owner shared = {.id = owner.id, .is_shared_folder = true};
+    TRY(claims__withdraw(context, warehouse->id, shared, path)); /* if it shared this folder */
+    return claims__put(context, warehouse->id, owner, path);
 }
 
 status catalog_location_is_shared(struct catalog_context *context,
