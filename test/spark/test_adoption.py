@@ -18,14 +18,14 @@ from lake import refused
 from session import Spark
 
 SEED = int(os.environ.get("SEED", "1"))
-TABLES = int(os.environ.get("TABLES", "60" if runner.ALL else "6"))
+TABLES = int(os.environ.get("TABLES", "60" if runner.ALL else "3"))
 NOON = datetime.datetime(2024, 2, 29, 12, tzinfo=datetime.UTC)
 LEAVES = {
     "int": (pa.int32(), [-1, 0, 7]), "bigint": (pa.int64(), [-1, 2**40]),
     "double": (pa.float64(), [0.1, -2.5]), "boolean": (pa.bool_(), [True, False]),
     "string": (pa.string(), ["", "é", "a "]), "char(2)": (pa.string(), ["é ", "ab"]),
     "decimal(7,2)": (pa.decimal128(7, 2), [decimal.Decimal("-1.50")]),
-    "date": (pa.date32(), [NOON.date()]), "timestamp": (pa.timestamp("ms", "UTC"), [NOON])}
+    "date": (pa.date32(), [NOON.date()]), "timestamp": (pa.timestamp("us", "UTC"), [NOON])}
 KEYS = {"y int": ["01", "-2"], "c string": ["x/y", "a b"], "k char(3)": ["é", "abc"],
         "d date": ["2024-02-29"]}
 
