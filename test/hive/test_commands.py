@@ -24,6 +24,8 @@ def test_list_get_find_export_rename_and_protect():
     assert "partition key y" in lake.tarn("table", "get", "ns.citizen")
     assert lake.json("find", "citiz") == [{"kind": "hive-table", "name": "ns.citizen"}]
     assert "1 left" in lake.tarn("export", "--to-list", "-", "--only", "ns.citi*", with_notes=True)
+    report = lake.json("export", "--to-list", f"{lake.world.folder}/list", "--only", "ns.citi*")
+    assert (report["objects"], report["hive-tables"][0]["name"]) == ([], "ns.citizen")
     with refused("it is a Hive table"):
         lake.tarn("table", "schema", "ns.citizen")
     with refused("capital letters"):

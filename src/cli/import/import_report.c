@@ -18,6 +18,32 @@ static const char *kind_of(const struct import_item *item)
     return item->kind_name != NULL ? item->kind_name : catalog_kind_of(item->kind)->name;
 }
 
+/* Programs take all `objects` of an export for Iceberg's, so its Hive tables stand apart. */
+static bool stands_apart(const struct import_plan *plan, const struct import_item *item)
+{
+    return plan->is_export && item->kind_name != NULL;
+}
+
+static void write_items(struct json_writer *w, const struct import_plan *plan, const char *name,
+                        bool are_apart)
+{
+    jw_put_array(w, name);
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct import_item *item = &plan->items[i];
+        if (stands_apart(plan, item) != are_apart)
+            continue;
+        jw_object(w);
+        jw_put_cstr(w, "kind", kind_of(item));
+        jw_put_str(w, "source", item->source);
+        jw_put_str(w, "name", item->target);
+        jw_put_str(w, "metadata-location", item->location);
+        jw_put_cstr(w, "outcome", outcome_names[item->outcome]);
+        jw_put_nonempty(w, "reason", item->reason);
+        jw_end(w);
+    }
+    jw_end(w);
+}
+
 static void print_json_report(const struct import_run *run, const size_t *counts)
 {
     const struct import_plan *plan = run->plan;
@@ -36,19 +62,9 @@ static void print_json_report(const struct import_run *run, const size_t *counts
     }
     for (size_t i = 0; i < IMPORT_OUTCOMES; i++)
         jw_put_u64(&w, outcome_names[i], counts[i]);
-    jw_put_array(&w, "objects");
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct import_item *item = &plan->items[i];
-        jw_object(&w);
-        jw_put_cstr(&w, "kind", kind_of(item));
-        jw_put_str(&w, "source", item->source);
-        jw_put_str(&w, "name", item->target);
-        jw_put_str(&w, "metadata-location", item->location);
-        jw_put_cstr(&w, "outcome", outcome_names[item->outcome]);
-        jw_put_nonempty(&w, "reason", item->reason);
-        jw_end(&w);
-    }
-    jw_end(&w);
+    write_items(&w, plan, "objects", false);
+    if (plan->is_export)
+        write_items(&w, plan, "hive-tables", true);
     jw_end(&w);
     print_json(run->cli, buf_view(&buf));
 }
@@ -100,7 +116,8 @@ int import_report(const struct import_run *run, const char *verb)
 {
     size_t counts[IMPORT_OUTCOMES] = {0};
     for (size_t i = 0; i < run->plan->count; i++)
-        counts[run->plan->items[i].outcome]++;
+        if (run->cli->format != CLI_JSON || !stands_apart(run->plan, &run->plan->items[i]))
+            counts[run->plan->items[i].outcome]++;
     if (run->cli->format == CLI_JSON)
         print_json_report(run, counts);
     else
@@ -108,7 +125,10 @@ int import_report(const struct import_run *run, const char *verb)
     size_t bad = counts[IMPORT_FAILED] + counts[IMPORT_DIFFERENT] + counts[IMPORT_PENDING];
     if (bad == 0)
         return CLI_OK;
-    return bad == run->plan->count ? CLI_FAILURE : CLI_PARTIAL;
+    size_t all = 0;
+    for (size_t i = 0; i < run->plan->count; i++)
+        all += !stands_apart(run->plan, &run->plan->items[i]);
+    return bad == all ? CLI_FAILURE : CLI_PARTIAL;
 }
 
 struct str import_warning(struct arena *arena, const struct json *metadata)
