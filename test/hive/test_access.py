@@ -112,7 +112,7 @@ def test_create_opens_no_folder_of_others():
                     "name": "t", "location": f"{root}/{folder}",
                     "schema": {"type": "struct", "fields": []}})
         entry.tableName, entry.sd.location = "second", f"{root}/ns.db/second-__PLACEHOLDER__"
-        with refused("is taken"):
+        with refused("locate"):
             eve.create_table(entry)
 
 

@@ -39,7 +39,7 @@ status hive__check_warehouses(struct hive_call *self, struct str location)
 
 /* Tells the catalog which tables at the location the caller may write anyway. A name is known only
  * for those in the same database. */
-static status find_writable(struct hive_call *self, struct str location, struct str spark_path)
+static status find_writable(struct hive_call *self, struct str location)
 {
     struct buf ids = hive__buf(self), names = hive__buf(self), writable = hive__buf(self);
     struct access_object warehouse = access_warehouse_of(&self->warehouse), table;
@@ -47,8 +47,6 @@ static status find_writable(struct hive_call *self, struct str location, struct 
     struct access_held held;
 
     TRY(catalog_hive_neighbours(&self->context, &self->warehouse, location, &ids));
-    if (spark_path.size > 0)
-        TRY(catalog_hive_neighbours(&self->context, &self->warehouse, spark_path, &ids));
     if (ids.size == 0)
         return OK;
     TRY(catalog_hive_list(&self->context, self->warehouse.id, self->table.database, NULL, NULL,
@@ -73,7 +71,7 @@ status hive__check_location(struct hive_call *self, struct hive_value table, str
 {
     TRY(hive__check_warehouses(self, location));
     TRY(hive__check_warehouses(self, hive_spark_path(table)));
-    return self->access.is_enforced ? find_writable(self, location, hive_spark_path(table)) : OK;
+    return self->access.is_enforced ? find_writable(self, location) : OK;
 }
 
 /* --- files of others --- */

@@ -84,7 +84,7 @@ static status put_properties(struct catalog_context *context, const struct key *
 }
 
 /* For a format that Hive cannot read, Spark sends a made-up location, and keeps the files in the
- * folder of the option `path`. */
+ * folder of the option `path`. That folder has the rules of a partition outside its table. */
 static status claim_spark_path(struct catalog_context *context,
                                const struct catalog_warehouse *warehouse,
                                const struct catalog_hive_table *table)
@@ -98,7 +98,7 @@ static status claim_spark_path(struct catalog_context *context,
     if (folder.data == NULL ||
         str_eq(folder, catalog_hive_place(context->arena, warehouse, hive_location(wanted))))
         return OK;
-    return claims__take_for_hive(context, warehouse, table->id, folder, false);
+    return claims__take_for_partition(context, warehouse, table->id, folder);
 }
 
 static status put_table(struct catalog_context *context, const struct catalog_warehouse *warehouse,
