@@ -132,7 +132,9 @@ def test_shared(world):
             assert code == 400 and "is taken" in answer["error"]["message"], answer
     storage = f"{world.uri}/management/v1/warehouse/sts"
     assert call(storage, "POST", {"shared-locations": True})[2]["shared-locations"]
-    code, _, answer = call(url, "POST", {"name": "x", "schema": schema, "location": home}, asks)
+    # test/hive/test_places.py has the rule for tables with exactly the same folder.
+    inside = {"name": "x", "schema": schema, "location": home + "/data"}
+    code, _, answer = call(url, "POST", inside, asks)
     assert code == 200 and answer["config"] == {}, answer
     assert call(f"{url}/t", headers=asks)[2]["config"] == {}
     # What already lies together gets none either when it is forbidden again.
