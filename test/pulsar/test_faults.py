@@ -29,6 +29,8 @@ TOPIC = "flow"
 UNANSWERED_MAX = 1000  # or a slow restart of the broker would make the test larger
 NAMES = [f"{TOPIC}-partition-{n}" for n in range(PARTITIONS)]
 # Ledgers are short and are trimmed at once. A producer's second try is dropped by the broker.
+# After a kill, the broker's reader of topic policies may never reach the end of its own topic. The
+# broker then serves no topic, so these policies are off.
 SETTINGS = """
 managedLedgerMaxEntriesPerLedger=40
 managedLedgerMinLedgerRolloverTimeMinutes=0
@@ -36,6 +38,7 @@ retentionCheckIntervalInSeconds=1
 brokerDeduplicationEnabled=true
 brokerDeduplicationEntriesInterval=10
 allowAutoTopicCreation=false
+topicLevelPoliciesEnabled=false
 """
 
 
