@@ -4,9 +4,10 @@
  */
 #include "base/id_set.h"
 
+/* Rounded up, so that every fingerprint is aligned. */
 static size_t stride_of(const struct id_set *set)
 {
-    return sizeof(struct hash128) + set->item_bytes;
+    return sizeof(struct hash128) + (set->item_bytes + 7) / 8 * 8;
 }
 
 static const struct hash128 *id_at(const struct id_set *set, size_t index)

@@ -9,7 +9,7 @@
 /* Zeros with an allocator and an item size are an empty set. */
 struct id_set {
     struct allocator *allocator;
-    size_t item_bytes; /* a multiple of 8, or 0 */
+    size_t item_bytes;
     size_t count, capacity;
     uint32_t *slots; /* a number + 1; twice `capacity` of them */
     char *items;     /* each after its fingerprint */
