@@ -141,14 +141,6 @@ static status describe_new(struct hive_call *self, struct str location, struct c
     return hive__parse(self, &body, &out->body);
 }
 
-static bool is_root(struct str location)
-{
-    const char *scheme = memmem(location.data, location.size, "://", 3);
-    struct str rest = str_from_pos(location, scheme ? (size_t)(scheme - location.data) + 3 : 0);
-
-    return scheme != NULL && str_find(rest, '/') < 0;
-}
-
 /* A managed table never deletes files that were there before it. It gets another folder, or, if its
  * client has chosen this one, gc.enabled=false. */
 static status place_new(struct hive_call *self, struct hive_value table, struct str usual,
@@ -159,9 +151,6 @@ static status place_new(struct hive_call *self, struct hive_value table, struct 
 
     TRY(hive__spell(self, hive_location(table), out));
     bool is_chosen = out->size > 0;
-    if (is_chosen && hive_owns_files(table) && is_root(*out))
-        return FAIL(self->diag, ILLEGAL_ARGUMENT, "%.*s location must not be root path",
-                    STR_ARG(self->table.name));
     if (!is_chosen)
         TRY(catalog_hive_default_folder(&self->context, &self->warehouse, usual, false, out));
     TRY(describe_new(self, *out, &request));
