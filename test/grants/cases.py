@@ -325,6 +325,8 @@ WAREHOUSES = [
     Case("BORROWER_REVOKE", f"POST {W}/{{t}}/borrowers", "table", "own",
          {"id": "00000001-0000-8000-8000-00000000002a", "revoked": True}, "NotFoundException"),
     Case("TABLE_ADVICE", f"GET {W}/{{t}}/advice", "table", "describe"),
+    Case("TABLE_COMMITTERS", f"POST {W}/{{t}}/committers", "table", "describe",
+         {"snapshot-ids": [1]}),
     Case("TABLE_DELTA_LOG", f"GET {W}/{{t}}/delta-log", "table", "describe"),
     Case("POLICY_LIST", f"GET {P}/{{ns}}/policies", "namespace", "describe"),
     Case("POLICY_CREATE", f"POST {P}/{{ns}}/policies", "namespace", "maintain", policy_body("new")),

@@ -612,6 +612,11 @@ def pipelines(m: Maker) -> None:
                 m.cli("pipeline", "pause", name)
             worker.terminate()
     assert has_ended(), "the pipelines have not read the topic"
+    m.ask("POST", "/management/v1/warehouse/lake/pipelines", {
+        "name": "mapped", "brokers": f"{AWAY}:22195", "topics": ["t"], "namespace": ["fed"],
+        "table": "mapped", "start": "2027-01-01T01:00:00+01:00", "rename": {"meta.id": "id"},
+        "drop": ["meta"], "flatten": ["customer"]})
+    m.cli("pipeline", "pause", "mapped")
     shares = "/management/v1/warehouse/lake/pipelines/shares"
     replaced = m.ask("PUT", shares, m.ask("GET", shares)["definition"] | {"topics": ["chairs"]})
     assert "no longer reads seats" in replaced["unfilled"][0]["why"], replaced
@@ -712,6 +717,11 @@ def owned(m: Maker, admin: str, etl: str, ann: str) -> None:
     ask(etl, "/v1/lake/namespaces/owned/tables", {"name": "t", "schema": LONG})
     ask(etl, "/v1/lake/namespaces/owned/tables",
         {"name": "left", "schema": LONG, "location": f"file://{m.root}/lake/owned/left"})
+    undone = RestCatalog("tarn", uri=m.uri, warehouse="lake", token=etl).create_table(
+        "owned.undone", schema=rows(0).schema)
+    for number in range(2):
+        undone.append(rows(number, 1))
+    run(admin, "table rollback owned.undone main~1 --keep-for 36500d")
     hive = door.over_http(m.uri, admin)
     hive.create_table(door.table("far", "y int", EXTERNAL="TRUE"))
     hive.add_partition(door.partition("far", "1", location=f"file://{m.root}/lake/loose"))
@@ -756,7 +766,12 @@ def rights(m: Maker, data: str) -> list[dict[str, Any]]:
         m.cli(*words.split(), TARN_TOKEN=admin)
     owned(m, admin, etl, expect(admin, "POST", "access/tokens",
                                 {"user": "acme/ann"})["answer"]["token"])
-    return [*(expect(admin, "GET", path) for path in ("access/roles", "access/tokens",
+    undone = "namespaces/owned/tables/undone"
+    committers = expect(admin, "POST", f"warehouse/lake/{undone}/committers", {"snapshot-ids": [
+        m.ask("GET", f"/v1/lake/{undone}")["metadata"]["current-snapshot-id"]]})
+    assert committers["answer"]["committers"][0]["restored-by"] == "user:admin", committers
+    return [committers,
+            *(expect(admin, "GET", path) for path in ("access/roles", "access/tokens",
                                                       "access/tenants", "audit?after=0")),
             expect(admin, "POST", "access/grants", {}),
             *(expect(etl, "POST", "access/explain",

@@ -8,6 +8,8 @@
 
 #include <inttypes.h>
 
+enum { ASKED_MAX = 1000 };
+
 static struct str number_of(struct cli *cli, const struct json *object, const char *key)
 {
     int64_t number = 0;
@@ -22,7 +24,8 @@ static struct str or_null(struct str text)
     return text.size > 0 ? text : (struct str){NULL, 0};
 }
 
-static void add_row(struct cli *cli, struct print_table *table, const struct history_entry *entry)
+static void add_row(struct cli *cli, struct print_table *table, const struct history_entry *entry,
+                    const struct json *committer)
 {
     const struct json *snapshot = entry->snapshot, *summary = json_get(snapshot, "summary");
     const struct str cells[] = {moment_text(cli->arena, json_u64_or(snapshot, "timestamp-ms", 0)),
@@ -34,15 +37,45 @@ static void add_row(struct cli *cli, struct print_table *table, const struct his
                                 or_null(json_text(summary, "added-records")),
                                 or_null(table_history_state(entry, cli->arena)),
                                 or_null(entry->refs),
-                                or_null(table_history_engine(entry, cli->arena))};
+                                or_null(table_history_engine(entry, cli->arena)),
+                                or_null(json_text(committer, "user")),
+                                or_null(json_text(committer, "restored-by"))};
     print_table_row(table, cells);
+}
+
+/* For the entries before `end`, newest first. An older server has no such route, and no names. */
+static int ask_committers(struct versions *versions, size_t end, size_t count,
+                          const struct json **out)
+{
+    struct cli *cli = versions->client.cli;
+    const char *named = client_warehouse_given(cli);
+    struct str warehouse =
+        named != NULL ? str_from(named) : str_from_pos(versions->client.remote.prefix, 1);
+    struct str path =
+        arena_printf(cli->arena, "/warehouse/%.*s%.*s/committers", STR_ARG(warehouse),
+                     STR_ARG(client_object_path(&versions->client, &versions->name, "tables")));
+    struct client client;
+    struct reply reply = {.json = NULL};
+    struct buf body;
+
+    buf_init(&body, cli->arena, SIZE_MAX);
+    table_history_write_ids(&versions->history, end, count, &body);
+    int exit_code = client_open_management(cli, &client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = client_call(&client, "POST", path, buf_view(&body), &reply);
+    if (exit_code == CLI_OK && reply.status_code >= 500)
+        exit_code = client_refused(&client, "POST", path, &reply, NULL);
+    client_close(&client);
+    *out = json_get(reply.json, "committers");
+    return exit_code;
 }
 
 int cli_table_history(struct cli *cli)
 {
     static const char *const titles[] = {"committed", "#snapshot", "#parent", "#sequence",
                                          "operation", "#records",  "#added",  "state",
-                                         "refs",      "engine"};
+                                         "refs",      "engine",    "user",    "restored-by"};
     struct diag diag = {.count = 0};
     struct print_table table;
     struct versions versions;
@@ -54,9 +87,16 @@ int cli_table_history(struct cli *cli)
     int exit_code = versions_open(cli, &versions);
     if (exit_code != CLI_OK)
         return exit_code;
-    versions_close(&versions);
     print_table_init(&table, cli, titles, COUNTOF(titles));
-    for (size_t i = versions.history.count; i > 0 && table.rows < limit; i--)
-        add_row(cli, &table, &versions.history.entries[i - 1]);
-    return print_table_end(&table);
+    for (size_t end = versions.history.count; end > 0 && table.rows < limit;) {
+        size_t count = (size_t)u64_min(u64_min(end, limit - table.rows), ASKED_MAX);
+        const struct json *committers, *committer = NULL;
+        if ((exit_code = ask_committers(&versions, end, count, &committers)) != CLI_OK)
+            break;
+        for (struct json_iter iter = json_iter(committers); count > 0; count--)
+            add_row(cli, &table, &versions.history.entries[--end],
+                    json_next(&iter, NULL, &committer) ? committer : NULL);
+    }
+    versions_close(&versions);
+    return exit_code == CLI_OK ? print_table_end(&table) : exit_code;
 }

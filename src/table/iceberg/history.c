@@ -147,3 +147,18 @@ struct str table_history_engine(const struct history_entry *entry, struct arena 
             name = str_from(signs[i][1]);
     return name;
 }
+
+void table_history_write_ids(const struct table_history *history, size_t end, size_t count,
+                             struct buf *out)
+{
+    struct json_writer w;
+
+    ASSERT(count <= end && end <= history->count);
+    json_writer_init(&w, out);
+    jw_object(&w);
+    jw_put_array(&w, "snapshot-ids");
+    for (size_t i = 1; i <= count; i++)
+        jw_i64(&w, history->entries[end - i].id);
+    jw_end(&w);
+    jw_end(&w);
+}

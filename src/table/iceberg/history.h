@@ -47,3 +47,6 @@ struct history_entry *table_history_at(const struct table_history *history, uint
 struct str table_history_state(const struct history_entry *entry, struct arena *arena);
 /* The program that has made the snapshot, as its summary says; empty: it does not say. */
 struct str table_history_engine(const struct history_entry *entry, struct arena *arena);
+/* Writes the request for the users of `count` entries before `end`, newest first. */
+void table_history_write_ids(const struct table_history *history, size_t end, size_t count,
+                             struct buf *out);

@@ -472,6 +472,22 @@ security:
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/AdviceList"}}}}
         default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/committers":
+    "post":
+      operationId: "listCommitters"
+      "tags": ["Tables"]
+      summary: "Says who has committed snapshots of a table. It changes nothing."
+      x-access-rule: "TABLE_COMMITTERS"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/CommitterRequest"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/CommitterList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
   "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/delta-log":
     "get":
       operationId: "getDeltaLog"
@@ -700,6 +716,7 @@ security:
         - {"name": "days", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default is 30."}
         - {"name": "until", "in": "query", "schema": {"type": "string"}, "description": "It is the last day, such as 2027-01-31."}
         - {"name": "unused-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A table counts as unused after this time. The default is 30 days."}
+        - {"name": "within-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A report that takes longer ends early, and is marked as partial."}
         - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "It limits the groups and savings of a report. The default is 50."}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/CostReport"}}}}
@@ -718,6 +735,7 @@ security:
         - {"name": "days", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default is 30."}
         - {"name": "until", "in": "query", "schema": {"type": "string"}, "description": "It is the last day, such as 2027-01-31."}
         - {"name": "unused-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A table counts as unused after this time. The default is 30 days."}
+        - {"name": "within-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A report that takes longer ends early, and is marked as partial."}
         - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "It limits the groups and savings of a report. The default is 50."}
         - {"name": "tags", "in": "query", "schema": {"type": "string"}, "description": "It names the table properties that become tags, with commas between them."}
         - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
@@ -738,6 +756,7 @@ security:
         - {"name": "days", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default is 30."}
         - {"name": "until", "in": "query", "schema": {"type": "string"}, "description": "It is the last day, such as 2027-01-31."}
         - {"name": "unused-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A table counts as unused after this time. The default is 30 days."}
+        - {"name": "within-ms", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "A report that takes longer ends early, and is marked as partial."}
         - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "It limits the groups and savings of a report. The default is 50."}
         - {"name": "tags", "in": "query", "schema": {"type": "string"}, "description": "It names the table properties that become tags, with commas between them."}
         - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
@@ -1598,6 +1617,7 @@ components:
         timestamp-ms: {"type": "integer", "format": "int64"}
         caught-up-ms: {"type": "integer", "format": "int64"}
         rejects-before: {"type": "integer", "format": "int64"}
+        is-new: {"type": "boolean", "description": "The partition of Pulsar starts again, so the worker checks it as a new one."}
     AuditPage:
       "type": "object"
       description: "A part of the audit log."
@@ -1733,6 +1753,29 @@ components:
         move-1000: {"type": "number", "format": "double"}
         least-bytes: {"type": "number", "format": "double"}
         least-days: {"type": "number", "format": "double"}
+    Committer:
+      "type": "object"
+      description: "The users of one snapshot. They are known only for commits with access control."
+      additionalProperties: true
+      required: ["snapshot-id"]
+      properties:
+        snapshot-id: {"type": "integer", "format": "int64"}
+        "user": {"type": "string", "description": "This user has added the snapshot."}
+        restored-by: {"type": "string", "description": "This user has last set main to the snapshot in a later commit, such as a rollback."}
+    CommitterList:
+      "type": "object"
+      description: "The users of snapshots."
+      additionalProperties: true
+      required: ["committers"]
+      properties:
+        committers: {"type": "array", "items": {"$ref": "#/components/schemas/Committer"}, "description": "It has the order of the request."}
+    CommitterRequest:
+      "type": "object"
+      description: "The snapshots whose users are wanted."
+      additionalProperties: true
+      required: ["snapshot-ids"]
+      properties:
+        snapshot-ids: {"type": "array", "items": {"type": "integer", "format": "int64"}, "description": "It has at most 1,000 ids."}
     Completion:
       "type": "object"
       description: "The successful end of a task."
@@ -1828,6 +1871,7 @@ components:
         savings: {"type": "array", "items": {"$ref": "#/components/schemas/Saving"}}
         savings-count: {"type": "integer", "format": "int64"}
         savings-a-month: {"type": "number", "format": "double"}
+        partial: {"type": "boolean", "description": "The time of within-ms was over, so the sums lack some tables."}
         purge-frees-bytes: {"type": "integer", "format": "int64", "description": "Only a report on one table has it."}
         purge-saves-a-month: {"type": "number", "format": "double", "description": "Only a report on one table has it."}
     CostRest:
@@ -2382,7 +2426,7 @@ components:
         "state": {"type": "string", "x-extensible-enum": ["running", "paused", "blocked"], "description": "Known values are running, paused, blocked."}
         question: {"$ref": "#/components/schemas/PipelineQuestion"}
         problem: {"type": "string", "description": "It says why a running pipeline is stalled. The pipeline tries again automatically."}
-        warning: {"type": "string", "description": "Before the first commit, it says that a table has rows already."}
+        warning: {"type": "string", "description": "Before the first commit, it says that a table has rows already, or identifier fields that are not the key."}
         subscription: {"type": "string", "description": "Only a pipeline from Pulsar has it."}
         commits: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
         messages: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
@@ -2457,6 +2501,9 @@ components:
         sort-by: {"type": "array", "items": {"type": "string"}}
         kafka-settings: {"type": "object", "additionalProperties": {"type": "string"}}
         properties: {"type": "object", "additionalProperties": {"type": "string"}}
+        rename: {"type": "object", "additionalProperties": {"type": "string"}, "description": "The new name of each field. See docs/streams-fields.md."}
+        "drop": {"type": "array", "items": {"type": "string"}, "description": "Fields of the messages."}
+        flatten: {"type": "array", "items": {"type": "string"}, "description": "Fields of the messages."}
         create-tables: {"type": "boolean"}
         evolve-schema: {"type": "boolean"}
         freshness-ms: {"type": "integer", "format": "int64"}
@@ -2736,15 +2783,18 @@ components:
         "roles": {"type": "array", "items": {"$ref": "#/components/schemas/Role"}}
     Saving:
       "type": "object"
-      description: "A command that would save money."
+      description: "A command that would save money. Its figures are estimates, which the command's dry run confirms."
       additionalProperties: true
-      required: ["kind", "warehouse", "table", "why", "command", "bytes", "saves-a-month"]
+      required: ["kind", "warehouse", "table", "why", "command", "words", "bytes", "saves-a-month"]
       properties:
         "kind": {"type": "string"}
         warehouse: {"type": "string"}
         "table": {"type": "string"}
         "why": {"type": "string"}
         command: {"type": "string"}
+        "words": {"type": "array", "items": {"type": "string"}, "description": "It has the arguments of the command."}
+        "then": {"type": "string", "description": "This second command frees the bytes."}
+        otherwise: {"type": "string", "description": "This command saves less, and keeps the table."}
         "bytes": {"type": "integer", "format": "int64"}
         saves-a-month: {"type": "number", "format": "double"}
     Source:

@@ -14,6 +14,13 @@ struct catalog_snapshot {
     bool is_replace;  /* it has the same rows as its parent */
 };
 
+/* A name is empty if access control did not know the user, or the cluster's version was below
+ * 13. */
+struct catalog_committers {
+    struct str user;        /* has added the snapshot */
+    struct str restored_by; /* has last set main to it in a later commit */
+};
+
 /* The current snapshot, or CATALOG_NO_SNAPSHOT. `out_ref` may be NULL; it gets the members of the
  * ref, or NULL. */
 status catalog_main_branch(struct catalog_context *context, uint32_t warehouse, uint64_t table,
@@ -21,3 +28,9 @@ status catalog_main_branch(struct catalog_context *context, uint32_t warehouse, 
 status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                             int64_t id, struct pack_cache *cache, struct catalog_snapshot *out,
                             bool *out_found);
+/* Writes "region,id": the identifier fields of the table's current schema. `out` must be empty. */
+status catalog_identifier_names(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                                struct buf *out);
+/* Both names are empty if the table has no such snapshot. */
+status catalog_committers_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              int64_t id, struct catalog_committers *out);

@@ -108,10 +108,11 @@ struct table_log_entry {
     bool added; /* this edit has added the snapshot */
 };
 
-/* The index row of a snapshot. */
+/* The index row of a snapshot. The two names are left out if both are empty. */
 struct table_snapshot_index {
     uint64_t ordinal;
-    uint64_t log_end; /* ordinal of its newest snapshot-log entry + 1; 0: none */
+    uint64_t log_end;             /* ordinal of its newest snapshot-log entry + 1; 0: none */
+    struct str user, restored_by; /* as in struct catalog_committers */
 };
 
 struct table_properties;
@@ -143,7 +144,7 @@ struct table_edit {
     bool has_added; /* the newest added snapshot, so that its ref needs no read */
     int64_t added_id;
     int64_t added_ms;
-    uint64_t added_ordinal;
+    struct table_snapshot_index added_index;
     uint64_t ancestors; /* snapshots that were read for the positions of streams */
     uint64_t ancestor_bytes;
     struct pack_cache last_pack;
@@ -186,7 +187,9 @@ status table__index_get(struct table_edit *edit, int64_t snapshot_id,
                         struct table_snapshot_index *out, bool *out_found);
 status table__index_put(struct table_edit *edit, int64_t snapshot_id,
                         struct table_snapshot_index index);
-struct table_snapshot_index table__index_decode(struct str row);
+struct table_snapshot_index table__index_decode(struct str row); /* borrows the row */
+/* The user of this edit, as an index row may have it; may be empty. */
+status table__committer(struct table_edit *edit, struct str *out);
 
 /* All rows of one kind, which are read at first use, and one item of a kind. The latter reads one
  * row if the list is not loaded. *out stays as it is when there is no such item. */

@@ -151,10 +151,12 @@ static status append_log(struct table_edit *edit, const struct table_log_entry *
     now->next_log++;
     now->last_log_ms = entry->timestamp_ms;
     if (edit->has_added && edit->added_id == entry->snapshot_id) {
-        index = (struct table_snapshot_index){.ordinal = edit->added_ordinal};
+        index = edit->added_index;
     } else {
         TRY(table__index_get(edit, entry->snapshot_id, &index, &found));
         ASSERT(found); /* set-snapshot-ref and filter_log have found it */
+        if (!entry->added)
+            TRY(table__committer(edit, &index.restored_by));
     }
     index.log_end = now->next_log;
     return table__index_put(edit, entry->snapshot_id, index);

@@ -23,6 +23,35 @@ status catalog_main_branch(struct catalog_context *context, uint32_t warehouse, 
     return OK;
 }
 
+status catalog_identifier_names(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                                struct buf *out)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_SCHEMA);
+    struct table_header header;
+    const struct json *json, *item;
+    struct schema *schema;
+    struct str row;
+    bool found = false;
+    int32_t id;
+    status read = table__header_get(context->view, context->arena, warehouse, table, NULL, &header);
+    if (read.code == STATUS_NO_SUCH_TABLE) /* a Hive table */
+        return OK;
+    TRY(read);
+    key_i32(&key, header.current_schema_id);
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+    if (!found)
+        return OK;
+    TRY(table__fragment(context, row, &json));
+    struct json_iter ids = json_iter(json_get(json, "identifier-field-ids"));
+    if (ids.left > 0)
+        TRY(schema_parse(context->arena, json, context->diag, &schema));
+    while (json_next(&ids, NULL, &item))
+        if (json_as_i32(item, &id) && schema_field_by_id(schema, id) != NULL)
+            buf_printf(out, "%s%.*s", out->size > 0 ? "," : "",
+                       STR_ARG(schema_field_by_id(schema, id)->full_name));
+    return buf_finish(out, "the identifier fields of a table", context->diag);
+}
+
 status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                             int64_t id, struct pack_cache *cache, struct catalog_snapshot *out,
                             bool *out_found)
@@ -46,5 +75,20 @@ status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse,
     struct str operation = json_text(json_get(json, "summary"), "operation");
     snapshot.is_replace = str_is(operation, "replace");
     *out = snapshot;
+    return OK;
+}
+
+status catalog_committers_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              int64_t id, struct catalog_committers *out)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, table, PART_SNAPSHOT_ID);
+    struct table_snapshot_index index = {.ordinal = 0};
+    struct str row;
+    bool found = false;
+    key_i64(&key, id);
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+    if (found)
+        index = table__index_decode(row);
+    *out = (struct catalog_committers){index.user, index.restored_by};
     return OK;
 }

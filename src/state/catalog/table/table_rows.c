@@ -7,6 +7,7 @@
  * read.
  */
 #include "state/catalog/table/table.h"
+#include "state/kv/cluster_version.h"
 
 status table__edit_open(struct table_edit *edit, struct catalog_context *context,
                         const struct catalog__place *place, uint64_t id)
@@ -113,6 +114,10 @@ struct table_snapshot_index table__index_decode(struct str row)
     struct cursor at = cursor_of(row);
     struct table_snapshot_index index = {.ordinal = cursor_u64le(&at)};
     index.log_end = cursor_u64le(&at);
+    if (row.size > 2 * sizeof(uint64_t)) {
+        index.user = cursor_text(&at);
+        index.restored_by = cursor_text(&at);
+    }
     ASSERT(!at.failed);
     return index;
 }
@@ -136,13 +141,29 @@ status table__index_put(struct table_edit *edit, int64_t snapshot_id,
     struct key key = table__key_i64(edit, PART_SNAPSHOT_ID, snapshot_id);
     struct buf row;
     ASSERT(index.ordinal <= edit->now.next_snapshot && index.log_end <= edit->now.next_log);
-    buf_init(&row, edit->context->arena, 16);
+    table__buf(edit, &row);
     buf_u64le(&row, index.ordinal);
     buf_u64le(&row, index.log_end);
+    if (index.user.size + index.restored_by.size > 0) {
+        buf_text(&row, index.user);
+        buf_text(&row, index.restored_by);
+    }
     TRY(buf_finish(&row, "snapshot index row", edit->context->diag));
     struct table_snapshot_index read = table__index_decode(buf_view(&row));
     ASSERT(read.ordinal == index.ordinal && read.log_end == index.log_end);
     return table__append(edit, &key, buf_view(&row));
+}
+
+status table__committer(struct table_edit *edit, struct str *out)
+{
+    const struct catalog_context *context = edit->context;
+    struct str user = context->task != 0 ? context->task_owner : context->guard.user;
+    bool is_stored = false;
+    if (user.size > 0)
+        TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_3, context->diag,
+                                    &is_stored));
+    *out = is_stored ? user : STR("");
+    return OK;
 }
 
 /* --- lists of fragments --- */

@@ -127,7 +127,7 @@ static status find_snapshot(struct table_edit *edit, const struct table_ref *ref
     struct table_log_entry entry = {.snapshot_id = ref->snapshot_id};
     if (edit->has_added && edit->added_id == ref->snapshot_id) {
         /* Snapshots that this edit adds are numbered from base.next_snapshot (T3). */
-        ASSERT(edit->added_ordinal >= edit->base.next_snapshot);
+        ASSERT(edit->added_index.ordinal >= edit->base.next_snapshot);
         entry.added = true;
         entry.timestamp_ms = table__log_ms(edit, edit->added_ms);
     } else {

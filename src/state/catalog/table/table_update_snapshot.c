@@ -311,13 +311,14 @@ static status store_snapshot(struct table_edit *edit, const struct snapshot_fiel
     struct key key = table__key_u64(edit, PART_SNAPSHOT, index.ordinal);
     ASSERT(snapshot->id != TABLE_NO_SNAPSHOT);
     TRY(table__append(edit, &key, buf_view(text)));
+    TRY(table__committer(edit, &index.user));
     TRY(table__index_put(edit, snapshot->id, index));
     edit->now.next_snapshot++;
     edit->now.snapshot_count++;
     edit->has_added = true;
     edit->added_id = snapshot->id;
     edit->added_ms = snapshot->timestamp_ms;
-    edit->added_ordinal = index.ordinal;
+    edit->added_index = index;
     edit->changed = true;
     return OK;
 }
