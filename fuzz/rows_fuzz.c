@@ -73,6 +73,7 @@ static uint64_t write_rows(struct arena *arena, const struct rows_input *rows,
         table == 0 ? "" : fields, table == 1 ? parts : "", table == 2 ? sorts : "");
     struct rows_options options = {.metadata = parsed_table(arena, parse(arena, metadata, false)),
                                    .evolves = table != 1,
+                                   .matches_names = true,
                                    .key = parse(arena, STR("[\"a\",\"d\"]"), false),
                                    .file_bytes = 300,
                                    .tells_places = true};

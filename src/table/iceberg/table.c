@@ -186,6 +186,19 @@ status table_find_schema(const struct table *table, int32_t id, struct arena *ar
     return OK;
 }
 
+status table_field_names(const struct table *table, const struct schema *current,
+                         struct arena *arena, struct diag *diag, struct field_names *out)
+{
+    const struct json *schema;
+    status read =
+        field_names_init(out, current, table_property(table, FIELD_NAMES_PROPERTY), arena, diag);
+    TRY(read.code == STATUS_INVALID ? (status){STATUS_UNSUPPORTED} : read);
+    for (struct json_iter iter = json_iter(table->schemas); json_next(&iter, NULL, &schema);)
+        if (schema != table->schema_json)
+            TRY(field_names_add(out, schema, diag));
+    return OK;
+}
+
 status table_find_column(const struct table *table, int32_t id, struct arena *arena,
                          struct diag *diag, const struct schema_field **out)
 {

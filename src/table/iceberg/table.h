@@ -7,6 +7,7 @@
  * Spec: https://iceberg.apache.org/spec/#table-metadata-fields. A table never changes after it was
  * parsed, so any thread may read it.
  */
+#include "table/schema/field_names.h"
 #include "table/schema/partition.h"
 
 struct table_snapshot {
@@ -64,6 +65,9 @@ status table_find_schema(const struct table *table, int32_t id, struct arena *ar
 /* The column as the current schema has it, or else as the newest schema that had it. */
 status table_find_column(const struct table *table, int32_t id, struct arena *arena,
                          struct diag *diag, const struct schema_field **out);
+/* The names that the table's columns have had, beside those of `current`. UNSUPPORTED, NOMEM. */
+status table_field_names(const struct table *table, const struct schema *current,
+                         struct arena *arena, struct diag *diag, struct field_names *out);
 /* For snapshot_read_lines, which takes NULL for an empty table. */
 static inline const struct json *table_current_json(const struct table *table)
 {

@@ -50,12 +50,32 @@ static void keep_required(struct rows_node *node)
         node->stays_required = true;
 }
 
+static status read_names(struct rows_batch *batch, struct diag *diag)
+{
+    const struct table *table = batch->options.metadata;
+    struct json_item name;
+    batch->names.current = table->schema;
+    if (batch->options.matches_names) {
+        TRY(table_field_names(table, table->schema, &batch->arena, diag, &batch->names));
+        TRY(ALLOCATE(&batch->arena, batch->has_met, batch->names.count, diag));
+        batch->schema.names = &batch->names;
+    }
+    TRY(ALLOCATE(&batch->arena, batch->key_parts, json_size(batch->options.key), diag));
+    for (struct json_iter iter = json_iter(batch->options.key); json_next_item(&iter, &name);) {
+        struct rows_key_part *part = &batch->key_parts[batch->key_part_count++];
+        part->name = name.kind == JSON_STRING ? name.text : STR("");
+        const struct schema_field *column = field_names_column(&batch->names, part->name);
+        part->id = column == NULL ? ROWS_NONE : column->id;
+        keep_required(rows__node_by_id(batch->schema.root, part->id));
+    }
+    return OK;
+}
+
 static status read_schema(struct rows_batch *batch, struct diag *diag)
 {
     const struct table *table = batch->options.metadata;
     struct rows_schema *schema = &batch->schema;
     const struct json *entry;
-    struct str name;
     int32_t id;
     batch->table_schema = table->schema_json;
     if (!rows__schema_init(schema, &batch->writer.allocator))
@@ -69,9 +89,7 @@ static status read_schema(struct rows_batch *batch, struct diag *diag)
     while (json_next(&iter, NULL, &entry))
         if (json_as_i32(entry, &id))
             keep_required(rows__node_by_id(schema->root, id));
-    for (iter = json_iter(batch->options.key); json_next(&iter, NULL, &entry);)
-        if (json_as_str(entry, &name))
-            keep_required(rows__node_child(schema->root, name));
+    TRY(read_names(batch, diag));
     return rows__schema_lay_out(schema) ? OK : FAIL(diag, NOMEM, "could not hold a schema");
 }
 
@@ -254,6 +272,8 @@ static TN_COLD status prepare_grown(struct rows_batch *batch, const struct rows_
     if (is_new_type(batch, input->type))
         batch->types[batch->type_count++ % COUNTOF(batch->types)] = input->type;
     rows__adopt(batch, &copy);
+    for (size_t i = 0; i < batch->key_part_count; i++)
+        batch->key_parts[i].node = NULL;
     return OK;
 }
 
@@ -306,26 +326,51 @@ static TN_COLD status refuse_key(struct rows_batch *batch, const struct rows_nod
                 STR_ARG(node->name), STR_ARG(buf_view(&type)), STR_ARG(shown), advice);
 }
 
-static status add_key(struct rows_batch *batch, const struct rows_input *input, struct str name,
-                      struct diag *diag, struct buf *out)
+/* The caller finds a row's key by the key's names, without a table. So the column must get the
+ * value of that name. The row of a tombstone has a nested key under its whole path. */
+static status find_key(struct rows_batch *batch, const struct rows_key_part *part,
+                       const struct json *row, struct diag *diag, struct json_item *out)
 {
-    const struct rows_node *node = rows__node_child(batch->schema.root, name);
-    struct json_item item = json_item_of(json_get_str(input->row, name));
+    const struct json *named = field_names_value(row, part->name);
+    const struct json *stored = rows__value(batch->schema.names, part->node, row);
+    bool is_path = part->node->depth > 1 && json_get_str(row, part->name) != NULL;
+    *out = json_item_of(is_path ? named : stored);
+    if (is_path || stored == named || stored == NULL ||
+        (named != NULL && json_equal(stored, named)))
+        return OK;
+    return FAIL(diag, INVALID,
+                "the key is %.*s, but another field of the message fills its column: use that "
+                "field's name as the key, or let the pipeline rename the field",
+                STR_ARG(part->name));
+}
+
+static status add_key(struct rows_batch *batch, const struct rows_input *input,
+                      struct rows_key_part *part, struct diag *diag, struct buf *out)
+{
     struct arena *arena = &batch->scratch;
+    struct str name = part->name;
+    struct json_item item;
     struct lake_value value;
-    if (node == NULL)
+    if (part->id == ROWS_NONE)
         return FAIL(diag, INVALID, "the table has no column %.*s for the key: add that column",
                     STR_ARG(name));
+    if (part->node == NULL)
+        part->node = rows__node_by_id(batch->schema.root, part->id);
+    const struct rows_node *node = part->node;
+    if (rows__is_nested(node))
+        return FAIL(diag, INVALID, "the key %.*s is a struct, list or map: name a field inside it",
+                    STR_ARG(name));
+    TRY(find_key(batch, part, input->row, diag, &item));
     struct lake_type type = node->type;
     bool is_absent = item.value == NULL, is_strict = batch->has_strict_keys && input->type == NULL;
     for (size_t i = 0; i < input->extra_count; i++) {
-        if (!str_eq(input->extras[i].name, name))
+        if (batch->extras[i] != node)
             continue;
         item = rows__extra_item(&input->extras[i], type, arena);
         is_absent = false;
         is_strict = false;
     }
-    if (is_absent && node->has_default)
+    if (is_absent && node->has_default && node->depth == 1)
         value = node->write_default;
     else if (item.kind == JSON_NULL)
         return FAIL(diag, INVALID, "the field %.*s is part of the key, but has no value",
@@ -344,12 +389,10 @@ static status add_key(struct rows_batch *batch, const struct rows_input *input, 
 status rows_key(struct rows_batch *batch, const struct rows_input *input, struct diag *diag,
                 struct buf *out)
 {
-    struct json_iter names = json_iter(batch->options.key);
-    struct json_item name;
     size_t size = out->size;
     status result = begin_row(batch, input, diag);
-    while (is_ok(result) && json_next_item(&names, &name))
-        result = add_key(batch, input, name.kind == JSON_STRING ? name.text : STR(""), diag, out);
+    for (size_t i = 0; i < batch->key_part_count && is_ok(result); i++)
+        result = add_key(batch, input, &batch->key_parts[i], diag, out);
     if (!is_ok(result))
         out->size = size;
     return checked(batch, result, diag);

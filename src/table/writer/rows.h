@@ -42,7 +42,8 @@ enum rows_unit {
 struct rows_options {
     const struct table *metadata; /* the table's; must outlive the batch */
     bool evolves;                 /* fields are added and types widened; else they are refused */
-    const struct json *key;       /* names of top-level columns, for rows_key; may be NULL */
+    bool matches_names;           /* as table/schema/field_names.h says; else they match exactly */
+    const struct json *key;       /* "id", "customer.id", for rows_key; may be NULL */
     uint64_t file_bytes;          /* a larger partition gets several files */
     bool tells_places;            /* rows_file.numbers is wanted */
     struct allocator *allocator;  /* NULL: the heap */
@@ -68,6 +69,13 @@ bool rows_add_text(struct rows_batch *batch, struct str text, const struct rows_
  * fields. INVALID: a key column is null or does not fit, or cannot be told from another key. */
 status rows_key(struct rows_batch *batch, const struct rows_input *input, struct diag *diag,
                 struct buf *out);
+
+/* What the batch does with a top-level field of this name. */
+enum rows_column { ROWS_UNKNOWN, ROWS_STORED, ROWS_DROPPED };
+enum rows_column rows_column_of(const struct rows_batch *batch, struct str name);
+/* Walks over the fields that rows have had, and whose columns were dropped. Begin with 0. */
+bool rows_next_left_out(const struct rows_batch *batch, size_t *cursor, struct arena *arena,
+                        struct str *out);
 
 struct rows_sizes {
     uint64_t rows;

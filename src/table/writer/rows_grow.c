@@ -24,41 +24,11 @@ struct grower {
 
 /* --- names --- */
 
-/* Takes a character, as a small letter if it is a Latin, Greek or Cyrillic one. */
-static uint32_t take_small(struct str *text)
-{
-    ASSERT(text->size > 0);
-    const unsigned char *at = (const unsigned char *)text->data;
-    bool has_two = at[0] >= 0xc2 && at[0] < 0xe0 && text->size > 1;
-    uint32_t c = has_two ? (at[0] & 0x1fU) << 6 | (at[1] & 0x3fU) : at[0];
-    *text = str_from_pos(*text, has_two ? 2 : 1);
-    if (!has_two)
-        return c >= 'A' && c <= 'Z' ? c + 32 : c < 0x80 ? c : c << 16;
-    if ((c >= 0xc0 && c <= 0xde && c != 0xd7) || (c >= 0x391 && c <= 0x3ab) ||
-        (c >= 0x410 && c <= 0x42f))
-        return c + 32;
-    if ((c >= 0x100 && c <= 0x137) || (c >= 0x14a && c <= 0x177))
-        return c | 1;
-    if ((c >= 0x139 && c <= 0x148) || (c >= 0x179 && c <= 0x17e))
-        return c + c % 2;
-    return c >= 0x400 && c <= 0x40f ? c + 80 : c;
-}
-
-static bool is_alike(struct str a, struct str b)
-{
-    if (a.size != b.size)
-        return false;
-    while (a.size > 0 && b.size > 0)
-        if (take_small(&a) != take_small(&b))
-            return false;
-    return a.size == b.size;
-}
-
 /* Finds a field with this full name in any case, other than `but`. */
 static const struct rows_node *find_alike(const struct rows_node *node, struct str full_name,
                                           const struct rows_node *but)
 {
-    if (node != but && node->parent != NULL && is_alike(node->full_name, full_name))
+    if (node != but && node->parent != NULL && field_names_alike(node->full_name, full_name))
         return node;
     const struct rows_node *found = NULL;
     for (uint32_t i = 0; i < node->child_count && found == NULL; i++)
@@ -171,12 +141,13 @@ static bool is_whole(const struct rows_node *node)
 static bool merge_children(const struct grower *g, struct rows_node *node, const struct json *json);
 
 /* False: there is no memory. */
-static bool merge(const struct grower *g, struct rows_node *parent, struct str name,
-                  const struct json *json)
+static bool merge(const struct grower *g, struct rows_node *parent, const struct json *of_parent,
+                  struct str name, const struct json *json)
 {
-    struct rows_node *node = rows__node_child(parent, name);
+    const struct rows_match match = rows__match_typed(g->schema->names, parent, of_parent, name);
+    struct rows_node *node = match.node;
     struct lake_type type;
-    if (!read_type(g, json, &type))
+    if (match.dropped != NULL || match.is_spare || !read_type(g, json, &type))
         return true;
     if (node != NULL) {
         if (is_promotion(node->type, type) && !node->keeps_type)
@@ -200,14 +171,14 @@ static bool merge_children(const struct grower *g, struct rows_node *node, const
     const struct json *field;
     struct str name;
     if (node->type.kind == SCHEMA_LIST)
-        return merge(g, node, STR("element"), json_get(json, "element"));
+        return merge(g, node, json, STR("element"), json_get(json, "element"));
     /* The key of a map never changes. */
     if (node->type.kind == SCHEMA_MAP)
-        return (node->child_count > 0 || merge(g, node, STR("key"), json_get(json, "key"))) &&
-               merge(g, node, STR("value"), json_get(json, "value"));
+        return (node->child_count > 0 || merge(g, node, json, STR("key"), json_get(json, "key"))) &&
+               merge(g, node, json, STR("value"), json_get(json, "value"));
     while (node->type.kind == SCHEMA_STRUCT && json_next(&fields, NULL, &field))
         if (json_as_str(json_get(field, "name"), &name) &&
-            !merge(g, node, name, json_get(field, "type")))
+            !merge(g, node, json, name, json_get(field, "type")))
             return false;
     return true;
 }
@@ -253,7 +224,8 @@ static status add_map(const struct grower *g, struct rows_node *parent, struct s
 }
 
 /* Whether the struct is wide, and the object has a new name but few of the old ones. */
-static bool has_ever_new_names(const struct rows_node *node, const struct json *object)
+static bool has_ever_new_names(const struct grower *g, const struct rows_node *node,
+                               const struct json *object)
 {
     struct json_item member;
     size_t known = 0;
@@ -262,7 +234,8 @@ static bool has_ever_new_names(const struct rows_node *node, const struct json *
         node->before->leaf_count < OPEN_COLUMNS_MAX)
         return false;
     for (struct json_iter iter = json_iter(object); json_next_item(&iter, &member);) {
-        bool is_known = rows__node_child(node, member.key) != NULL;
+        const struct rows_match match = rows__match(g->schema->names, node, member.key);
+        bool is_known = match.node != NULL || match.dropped != NULL;
         known += is_known;
         has_new |= !is_known && rows__has_type(&member);
     }
@@ -274,16 +247,21 @@ static status add_others(const struct grower *g, struct rows_node *node, const s
 {
     struct rows_node *value;
     if (node->others != NULL || rows__node_child(node, ROWS_OTHERS) != NULL ||
-        !has_ever_new_names(node, object))
+        rows__match(g->schema->names, node, ROWS_OTHERS).dropped != NULL ||
+        !has_ever_new_names(g, node, object))
         return OK;
     TRY(add_map(g, node, ROWS_OTHERS, &node->others));
     return add(g, node->others, STR("value"), lake_type_simple(SCHEMA_STRING), &value);
 }
 
-static status grow_child(const struct grower *g, struct rows_node *parent, struct str name,
-                         const struct json_item *item)
+static status grow_child(const struct grower *g, struct rows_node *parent,
+                         const struct json *object, struct str name, const struct json_item *item)
 {
-    struct rows_node *node = rows__node_child(parent, name);
+    const struct rows_match match = rows__match(g->schema->names, parent, name);
+    struct rows_node *node = match.node;
+    if (match.dropped != NULL ||
+        (node != NULL && parent->type.kind == SCHEMA_STRUCT && rows__is_spare(node, object, item)))
+        return OK;
     if (node == NULL) {
         if (parent->others != NULL || !rows__has_type(item))
             return OK;
@@ -302,13 +280,13 @@ static status grow_parts(const struct grower *g, struct rows_node *node,
     for (uint32_t i = 0; node->type.kind == SCHEMA_STRUCT && i < node->child_count; i++) {
         struct rows_node *child = node->children[i];
         if (child->is_required && !child->has_default && !child->is_extra &&
-            json_get_str(item->value, child->name) == NULL)
+            rows__member(g->schema->names, child, item->value) == NULL)
             make_optional(g, child);
     }
     if (node->type.kind == SCHEMA_STRUCT)
         TRY(add_others(g, node, item->value));
     while (json_next_item(&iter, &part))
-        TRY(grow_child(g, node,
+        TRY(grow_child(g, node, item->value,
                        node->type.kind == SCHEMA_STRUCT ? part.key
                        : node->type.kind == SCHEMA_LIST ? STR("element")
                                                         : STR("value"),
@@ -356,8 +334,9 @@ status rows__grow_by_extras(struct rows_schema *schema, const struct rows_input 
 {
     const struct grower g = {.schema = schema, .diag = diag};
     for (size_t i = 0; i < input->extra_count; i++) {
-        struct rows_node *node = rows__node_child(schema->root, input->extras[i].name);
-        if (node != NULL)
+        struct rows_match match = rows__match(schema->names, schema->root, input->extras[i].name);
+        struct rows_node *node;
+        if (match.node != NULL || match.dropped != NULL)
             continue;
         TRY(add(&g, schema->root, input->extras[i].name, input->extras[i].type, &node));
         schema->is_changed = true;
@@ -371,8 +350,10 @@ status rows__grow_by_row(struct rows_schema *schema, const struct rows_input *in
     const struct grower g = {.schema = schema, .scratch = scratch, .diag = diag};
     struct json_item row = json_item_of(input->row);
     for (size_t i = 0; i < input->extra_count; i++) {
-        struct rows_node *node = rows__node_child(schema->root, input->extras[i].name);
-        ASSERT(node != NULL); /* rows__grow_by_extras has added it */
+        struct rows_node *node =
+            rows__match(schema->names, schema->root, input->extras[i].name).node;
+        if (node == NULL) /* its column was dropped */
+            continue;
         struct json_item item = rows__extra_item(&input->extras[i], node->type, scratch);
         node->is_extra = true;
         TRY(grow(&g, node, &item));

@@ -106,8 +106,9 @@ struct rows_schema {
     struct rows_node **leaves;
     uint32_t leaf_count, node_count, column_count;
     int32_t last_id, format_version;
-    const struct table *table; /* for the names of its partition fields; may be NULL */
-    const struct json *sent;   /* the type that rows_node.sent is from */
+    const struct table *table;       /* for the names of its partition fields; may be NULL */
+    const struct json *sent;         /* the type that rows_node.sent is from */
+    const struct field_names *names; /* NULL: names match exactly */
     bool has_guesses;
     bool is_changed; /* it differs from its original */
 };
@@ -126,6 +127,8 @@ struct rows_node *rows__node_add(struct rows_schema *schema, struct rows_node *p
 /* Removes the children from this position on. */
 void rows__node_cut(struct rows_schema *schema, struct rows_node *parent, uint32_t position);
 struct rows_node *rows__node_child(const struct rows_node *parent, struct str name);
+/* Counts the children with this name in any letter case. `out` is the only one, or NULL. */
+uint32_t rows__node_alike(const struct rows_node *parent, struct str name, struct rows_node **out);
 struct rows_node *rows__node_by_id(struct rows_node *node, int32_t id);
 static inline bool rows__is_nested(const struct rows_node *node)
 {
@@ -139,6 +142,28 @@ void rows__type_write(struct lake_type type, struct buf *out);
 bool rows__type_read(struct str text, struct lake_type *out);
 /* Writes the member "fields". */
 void rows__fields_write(const struct rows_node *node, struct buf *out);
+
+/* --- rows_names.c: the field for a member of a row. `names` may be NULL. --- */
+
+struct rows_match {
+    struct rows_node *node;            /* NULL: no field takes the member */
+    const struct former_name *dropped; /* not NULL: the member is left out */
+    bool is_spare;                     /* the same, because another member has its field */
+};
+struct rows_match rows__match(const struct field_names *names, const struct rows_node *parent,
+                              struct str name);
+/* The same for a field of `type`, an Iceberg struct. */
+struct rows_match rows__match_typed(const struct field_names *names, const struct rows_node *parent,
+                                    const struct json *type, struct str name);
+/* Whether the member only repeats what the object has under the field's own name. */
+bool rows__is_spare(const struct rows_node *field, const struct json *object,
+                    const struct json_item *member);
+/* The member that a field gets from the object of its struct, and from a whole row; or NULL. */
+const struct json *rows__member(const struct field_names *names, const struct rows_node *field,
+                                const struct json *object);
+const struct json *rows__value(const struct field_names *names, const struct rows_node *field,
+                               const struct json *row);
+void rows__note_dropped(struct rows_batch *batch, const struct former_name *dropped);
 
 /* --- rows_grow.c: changes that a schema needs --- */
 
@@ -213,6 +238,14 @@ struct rows_batch {
     size_t source_count, part_count, sort_count;
     int32_t spec_id, sort_order_id;
 
+    struct field_names names;
+    bool *has_met; /* for each former name: a row has had it */
+    struct rows_key_part {
+        struct str name;
+        int32_t id;                   /* ROWS_NONE: the table has no such column */
+        const struct rows_node *node; /* NULL: the schema has changed since it was looked up */
+    } *key_parts;
+    size_t key_part_count;
     bool has_strict_keys;
 
     /* The current row. */

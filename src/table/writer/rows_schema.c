@@ -52,6 +52,18 @@ struct rows_node *rows__node_child(const struct rows_node *parent, struct str na
     return is_found ? parent->by_name[place] : NULL;
 }
 
+uint32_t rows__node_alike(const struct rows_node *parent, struct str name, struct rows_node **out)
+{
+    uint32_t count = 0, at = place_of(parent, name);
+    while (at > 0 && parent->by_name[at - 1]->name.size == name.size)
+        at--;
+    *out = NULL;
+    for (; at < parent->child_count && parent->by_name[at]->name.size == name.size; at++)
+        if (field_names_alike(parent->by_name[at]->name, name))
+            *out = count++ == 0 ? parent->by_name[at] : NULL;
+    return count;
+}
+
 struct rows_node *rows__node_by_id(struct rows_node *node, int32_t id)
 {
     struct rows_node *found = node->parent != NULL && node->id == id ? node : NULL;
@@ -203,6 +215,7 @@ bool rows__schema_copy(const struct rows_schema *schema, struct rows_schema *out
     out->last_id = schema->last_id;
     out->format_version = schema->format_version;
     out->table = schema->table;
+    out->names = schema->names;
     out->root->before = schema->root;
     return copy_children(out, out->root);
 }

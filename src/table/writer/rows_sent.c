@@ -35,7 +35,18 @@ static bool is_string(const struct json *type)
 
 /* --- the type of a row --- */
 
-static void note(struct rows_node *node, const struct json *type)
+/* The row of a tombstone has a nested key under its whole path. */
+static struct rows_node *typed_field(const struct field_names *names, struct rows_node *parent,
+                                     const struct json *type, struct str name)
+{
+    struct rows_node *node = rows__match_typed(names, parent, type, name).node;
+    if (node != NULL || names == NULL || parent->parent != NULL || str_find(name, '.') < 0)
+        return node;
+    const struct schema_field *column = field_names_column(names, name);
+    return column == NULL ? NULL : rows__node_by_id(parent, column->id);
+}
+
+static void note(const struct field_names *names, struct rows_node *node, const struct json *type)
 {
     const struct json *field;
     struct str name;
@@ -48,11 +59,11 @@ static void note(struct rows_node *node, const struct json *type)
         return;
     }
     for (uint32_t i = 0; node->type.kind != SCHEMA_STRUCT && i < node->child_count; i++)
-        note(node->children[i], json_get_str(type, node->children[i]->name));
+        note(names, node->children[i], json_get_str(type, node->children[i]->name));
     struct json_iter iter = json_iter(json_get(type, "fields"));
     while (node->type.kind == SCHEMA_STRUCT && json_next(&iter, NULL, &field))
         if (json_as_str(json_get(field, "name"), &name))
-            note(rows__node_child(node, name), json_get(field, "type"));
+            note(names, typed_field(names, node, type, name), json_get(field, "type"));
 }
 
 void rows__note_type(struct rows_schema *schema, const struct json *type)
@@ -62,7 +73,7 @@ void rows__note_type(struct rows_schema *schema, const struct json *type)
             rows__node_set_sent(schema->leaves[i], NULL);
     schema->sent = type;
     if (!rows__is_loose(type))
-        note(schema->root, type);
+        note(schema->names, schema->root, type);
 }
 
 /* --- values --- */

@@ -174,13 +174,46 @@ static TN_COLD status shred_others(struct shredder *s, const struct rows_node *n
     map->visit = visit;
     for (struct json_iter iter = json_iter(object); json_next_item(&iter, &member);) {
         struct json_item key = {.kind = JSON_STRING, .value = object, .text = member.key};
-        if (member.kind == JSON_NULL || rows__node_child(node, member.key) != NULL)
+        const struct rows_match match = rows__match(s->batch->schema.names, node, member.key);
+        if (member.kind == JSON_NULL || match.node != NULL || match.dropped != NULL)
             continue;
         TRY(shred__item(s, map->children[0], &key, repetition));
         TRY(shred__item(s, map->children[1], &member, repetition));
         repetition = map->children[1]->repetition;
     }
     return OK;
+}
+
+/* For a member that is not the expected one. *out stays NULL if it gives no field a value. */
+static status find_field(struct shredder *s, const struct rows_node *parent,
+                         const struct json *object, const struct json_item *member,
+                         struct rows_node **out, bool *out_has_others)
+{
+    const struct rows_match match = rows__match(s->batch->schema.names, parent, member->key);
+    *out = match.node == NULL || rows__is_spare(match.node, object, member) ? NULL : match.node;
+    if (match.dropped != NULL && member->kind != JSON_NULL)
+        rows__note_dropped(s->batch, match.dropped);
+    if (match.node != NULL || match.dropped != NULL)
+        return OK;
+    *out_has_others |= parent->others != NULL && member->kind != JSON_NULL;
+    return parent->others != NULL ? OK : pass_unknown(s, parent, member);
+}
+
+static TN_COLD status refuse_twice(const struct shredder *s, const struct rows_node *field,
+                                   const struct json *object, struct str name)
+{
+    const struct json *value;
+    struct str first = name;
+    for (struct json_iter iter = json_iter(object); json_next(&iter, &first, &value);)
+        if (rows__match(s->batch->schema.names, field->parent, first).node == field)
+            break;
+    if (str_eq(first, name))
+        return FAIL(s->diag, INVALID, "the row has the field %.*s twice", STR_ARG(name_of(field)));
+    return FAIL(s->diag, INVALID,
+                "the fields %.*s and %.*s both mean the column %.*s: let the pipeline rename or "
+                "drop one of them",
+                STR_ARG(str_cut(first, ROWS_NAME_MAX)), STR_ARG(str_cut(name, ROWS_NAME_MAX)),
+                STR_ARG(name_of(field)));
 }
 
 /* `done` of its fields have their cells already. */
@@ -196,21 +229,16 @@ static status shred_struct(struct shredder *s, const struct rows_node *node,
     while (iter.left > 0) {
         const struct json_item *end = members + json_next_items(&iter, members, ROWS_MEMBERS);
         for (const struct json_item *member = members; member < end; member++) {
-            struct rows_node *child = LIKELY(shred__is_name(expected->name, member->key))
-                                          ? expected
-                                          : rows__node_child(node, member->key);
-            if (UNLIKELY(child == NULL)) {
-                if (node->others == NULL)
-                    TRY(pass_unknown(s, node, member));
-                has_others |= node->others != NULL && member->kind != JSON_NULL;
+            struct rows_node *child = expected;
+            if (UNLIKELY(!shred__is_name(expected->name, member->key)))
+                TRY(find_field(s, node, object, member, &child, &has_others));
+            if (UNLIKELY(child == NULL))
                 continue;
-            }
             expected = child->follower;
             if (UNLIKELY(child->is_extra))
                 continue;
             if (UNLIKELY(child->visit == visit))
-                return FAIL(s->diag, INVALID, "the row has the field %.*s twice",
-                            STR_ARG(name_of(child)));
+                return refuse_twice(s, child, object, member->key);
             child->visit = visit;
             done++;
             TRY(shred__item(s, child, member, repetition));
@@ -291,7 +319,7 @@ void rows__find_extras(struct rows_batch *batch, struct rows_schema *schema,
 {
     ASSERT(input->extra_count <= ROWS_EXTRAS_MAX);
     for (size_t i = 0; i < input->extra_count; i++) {
-        batch->extras[i] = rows__node_child(schema->root, input->extras[i].name);
+        batch->extras[i] = rows__match(schema->names, schema->root, input->extras[i].name).node;
         if (batch->extras[i] != NULL)
             batch->extras[i]->is_extra = true;
     }
@@ -308,7 +336,11 @@ static status shred_extra(struct shredder *s, const struct rows_schema *schema,
         extra, node == NULL ? lake_type_simple(SCHEMA_STRING) : node->type, &s->batch->scratch);
     if (node != NULL)
         return shred__item(s, node, &item, 0);
-    if (extra->is_null && !s->batch->options.evolves)
+    const struct former_name *dropped =
+        rows__match(schema->names, schema->root, extra->name).dropped;
+    if (dropped != NULL)
+        rows__note_dropped(s->batch, dropped);
+    if (dropped != NULL || (extra->is_null && !s->batch->options.evolves))
         return OK;
     return refuse_unknown(s, schema->root, extra->name, &item);
 }

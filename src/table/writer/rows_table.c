@@ -165,7 +165,8 @@ static struct tally *find_tally(struct tally *parent, struct str path)
 {
     for (struct tally *at = parent->first; at != NULL; at = at->next) {
         struct str rest = str_from_pos(path, at->name.size);
-        if (!str_starts(path, at->name) || (rest.size > 0 && rest.data[0] != '.'))
+        if (!field_names_alike(str_slice(path, 0, path.size - rest.size), at->name) ||
+            (rest.size > 0 && rest.data[0] != '.'))
             continue;
         struct tally *found = rest.size == 0 ? at : find_tally(at, str_from_pos(rest, 1));
         if (found != NULL)
@@ -296,7 +297,8 @@ static status note_times(struct planner *p, const struct json *terms, bool is_so
 
 static struct rows_node *find_column(struct rows_node *node, struct str path)
 {
-    struct rows_node *found = node->parent != NULL && str_eq(node->full_name, path) ? node : NULL;
+    struct rows_node *found =
+        node->parent != NULL && field_names_alike(node->full_name, path) ? node : NULL;
     for (uint32_t i = 0; node->type.kind == SCHEMA_STRUCT && i < node->child_count && found == NULL;
          i++)
         found = find_column(node->children[i], path);
@@ -393,14 +395,15 @@ static status write_key(struct planner *p)
     while (json_next(&iter, NULL, &json)) {
         struct str name = STR("");
         (void)json_as_str(json, &name);
-        struct rows_node *node = rows__node_child(p->schema.root, name);
+        struct rows_node *node = find_column(p->schema.root, name);
         if (node == NULL)
             return FAIL(p->diag, INVALID, "no message has a value for the field %.*s of the key",
                         STR_ARG(name));
         if (rows__is_nested(node) || lake_class_of(node->type.kind) == LAKE_CLASS_F64)
             return refuse_type(p, node, "a key");
-        node->is_required = true;
         buf_printf(&p->out, "%d%s", node->id, iter.left > 0 ? "," : "");
+        for (; node != NULL; node = node->parent) /* Iceberg demands it of the structs above, too */
+            node->is_required = true;
     }
     buf_str(&p->out, STR("],"));
     return OK;
@@ -414,7 +417,7 @@ static void note_keys(struct planner *p)
         if (tally == NULL)
             continue;
         tally->is_key = true;
-        p->has_guessed_key |= rows__node_child(p->schema.root, name.text) == NULL;
+        p->has_guessed_key |= find_column(p->schema.root, name.text) == NULL;
     }
 }
 

@@ -62,11 +62,13 @@ static TN_INLINE char *read_value(struct shredder *s, const struct rows_node *no
     return end != NULL && is_ok(shred__item(s, node, item, repetition)) ? end : NULL;
 }
 
-static TN_COLD char *read_other_name(const struct rows_node *parent, char *at,
-                                     struct rows_node **out)
+static TN_COLD char *read_other_name(const struct shredder *s, const struct rows_node *parent,
+                                     char *at, struct rows_node **out)
 {
     char *end = json_scan_string(at);
-    *out = end == NULL ? NULL : rows__node_child(parent, (struct str){at, (size_t)(end - at)});
+    if (end == NULL)
+        return NULL;
+    *out = rows__match(s->batch->schema.names, parent, (struct str){at, (size_t)(end - at)}).node;
     return *out == NULL ? NULL : end;
 }
 
@@ -79,7 +81,7 @@ static TN_INLINE char *read_name(const struct shredder *s, const struct rows_nod
     if (LIKELY((*child)->has_plain_name && name.size < (size_t)(text->data + text->size - at) &&
                at[name.size] == '"' && shred__is_name(name, (struct str){at, name.size})))
         return at + name.size;
-    return read_other_name(parent, at, child);
+    return read_other_name(s, parent, at, child);
 }
 
 /* `at` is at the brace. `done` of the fields have their cells already. */

@@ -39,27 +39,56 @@ static void write_field(const struct schema_field *field, struct json_writer *js
     jw_end(json);
 }
 
+static const struct schema_field *parent_of(const struct engine_read *read,
+                                            const struct schema_field *field)
+{
+    return field->parent_id == -1 ? NULL : schema_field_by_id(read->schema, field->parent_id);
+}
+
+static size_t depth_of(const struct engine_read *read, const struct schema_field *field)
+{
+    size_t depth = 0;
+    while ((field = parent_of(read, field)) != NULL)
+        depth++;
+    return depth;
+}
+
+/* Each column gets the structs above it for itself. So their names must differ. */
+static void open_struct(const struct engine_read *read, const struct schema_field *field,
+                        size_t column, struct buf *out)
+{
+    if (field == NULL)
+        return;
+    open_struct(read, parent_of(read, field), column, out);
+    buf_printf(out,
+               "{\"id\":%d,\"name\":\"struct of %zu\",\"type\":{\"type\":\"struct\",\"fields\":[",
+               field->id, column);
+}
+
 static status write_schema(struct reading *reading, struct arena *arena, struct str *out)
 {
     const struct engine_read *read = reading->read;
     struct json_writer json;
     struct buf text;
     buf_init(&text, arena, SQL_BYTES_MAX);
-    json_writer_init(&json, &text);
-    jw_object(&json);
-    jw_put_array(&json, "fields");
+    buf_str(&text, STR("{\"fields\":["));
     for (size_t i = 0; i < read->column_count; i++) {
         const struct schema_field *field = read->columns[i];
         reading->types[i] =
             is_collection(field) ? lake_type_simple(SCHEMA_STRING) : lake_type_of(field);
-        if (field->parent_id != -1 || lake_class_of(reading->types[i].kind) == LAKE_CLASS_NONE)
+        if ((field->parent_id != -1 && (read->schema == NULL || !field->parent_is_struct)) ||
+            lake_class_of(reading->types[i].kind) == LAKE_CLASS_NONE)
             return FAIL(reading->diag, UNSUPPORTED,
-                        "cannot read %.*s, which is no top-level column of a simple type",
+                        "cannot read %.*s, which lies in a list or a map, or has no simple type",
                         STR_ARG(field->full_name));
+        buf_str(&text, i > 0 ? STR(",") : STR(""));
+        open_struct(read, parent_of(read, field), i, &text);
+        json_writer_init(&json, &text);
         write_field(field, &json);
+        for (size_t depth = depth_of(read, field); depth > 0; depth--)
+            buf_str(&text, STR("]}}"));
     }
-    jw_end(&json);
-    jw_end(&json);
+    buf_str(&text, STR("]}"));
     *out = buf_view(&text);
     return buf_finish(&text, "the columns to read", reading->diag);
 }
@@ -73,11 +102,13 @@ static status take_chunk(const struct reading *reading, const struct engine_rows
     char bytes[ENGINE_READ_COLUMNS_MAX][VALUE_BYTES_MAX];
     size_t count = read->column_count;
     ASSERT(count == reading->inputs.table.child_count);
-    for (size_t i = 0; i < count; i++)
-        columns[i] =
-            values_of(library, rows->chunk, i,
-                      is_collection(read->columns[i]) ? STR("VARCHAR")
-                                                      : reading->inputs.table.children[i].type);
+    for (size_t i = 0; i < count; i++) {
+        const struct column *column = &reading->inputs.table.children[i];
+        while (column->kind == COLUMN_STRUCT)
+            column = &column->children[0];
+        columns[i] = values_of(library, rows->chunk, i,
+                               is_collection(read->columns[i]) ? STR("VARCHAR") : column->type);
+    }
     const uint64_t *identities =
         library->vector_get_data(library->data_chunk_get_vector(rows->chunk, count));
     for (uint64_t at = 0; at < rows->size; at++) {
@@ -110,8 +141,13 @@ static status take_rows(struct engine *engine, const struct reading *reading, st
     bool found = true;
     buf_init(&sql, arena, SQL_BYTES_MAX);
     buf_str(&sql, STR("SELECT "));
-    for (size_t i = 0; i < reading->read->column_count; i++)
-        buf_printf(&sql, is_collection(reading->read->columns[i]) ? "to_json(o%zu)," : "o%zu,", i);
+    for (size_t i = 0; i < reading->read->column_count; i++) {
+        const struct schema_field *field = reading->read->columns[i];
+        buf_printf(&sql, is_collection(field) ? "to_json(o%zu" : "((o%zu)", i);
+        for (size_t depth = depth_of(reading->read, field); depth > 0; depth--)
+            buf_str(&sql, STR(".struct_extract_at(1)"));
+        buf_str(&sql, STR("),"));
+    }
     buf_printf(&sql, "o%zu FROM (", scan_identity(&scan));
     TRY(scan_write(&scan, arena, reading->diag, &sql));
     buf_byte(&sql, ')');

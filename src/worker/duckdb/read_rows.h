@@ -20,8 +20,9 @@ struct engine_row {
 typedef status engine_take_row(void *context, const struct engine_row *row, struct diag *diag);
 
 struct engine_read {
-    /* Top-level fields of the table's current schema; at least one. They have simple types, or are
-     * lists and maps, which come as the library's JSON text. */
+    const struct schema *schema; /* the table's current one; needed for fields inside structs */
+    /* Fields of that schema; at least one. They have simple types, or are lists and maps, which
+     * come as the library's JSON text. */
     const struct schema_field *const *columns;
     size_t column_count;
     struct str name_mapping; /* as in struct engine_rewrite */

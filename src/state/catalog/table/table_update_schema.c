@@ -7,6 +7,7 @@
  * ever used, and never falls.
  */
 #include "state/catalog/table/table.h"
+#include "table/schema/field_names.h"
 
 /* Bytes of stored schemas that a commit may have searched before it adds one more. At worst all are
  * parsed, which takes about a second, in which no other commit can run. */
@@ -177,7 +178,50 @@ status table__update_set_current_schema(struct table_edit *edit, const struct js
     return OK;
 }
 
-static status remove_schema(struct table_edit *edit, int32_t id)
+/* Pipelines know from the older schemas which columns were dropped or renamed. So the names that
+ * only removed schemas had move into a property. A value that is no such list is replaced. */
+static status begin_former_names(struct table_edit *edit, struct field_names *out)
+{
+    struct catalog_context *context = edit->context;
+    const struct schema *current = NULL;
+    struct table_properties *properties;
+    struct str kept = STR("");
+    *out = (struct field_names){.current = NULL};
+    if (edit->client_file.size > 0 || table__is_followed(&edit->now))
+        return OK; /* another program writes these properties */
+    TRY(table__schema_find(edit, edit->now.current_schema_id, &current));
+    if (current == NULL)
+        return OK;
+    TRY(table__properties(edit, &properties));
+    (void)table__property_get(edit, FIELD_NAMES_PROPERTY, &kept);
+    status read = field_names_init(out, current, kept, context->arena, NULL);
+    return read.code == STATUS_NOMEM ? NO_MEMORY(context->diag) : OK;
+}
+
+static status add_former_names(struct table_edit *edit, struct str row, struct field_names *names)
+{
+    const struct json *schema;
+    struct arena arena;
+    arena_init(&arena, edit->context->arena->allocator, SIZE_MAX / 2);
+    status result = json_parse_document(&arena, row, edit->context->diag, &schema);
+    if (is_ok(result))
+        result = field_names_add(names, schema, edit->context->diag);
+    arena_deinit(&arena);
+    return result;
+}
+
+static status keep_former_names(struct table_edit *edit, const struct field_names *names)
+{
+    struct buf text;
+    if (names->count == 0)
+        return OK;
+    table__buf(edit, &text);
+    field_names_write(names, &text);
+    TRY(buf_finish(&text, "the former names of columns", edit->context->diag));
+    return table__property_set(edit, STR(FIELD_NAMES_PROPERTY), buf_view(&text));
+}
+
+static status remove_schema(struct table_edit *edit, int32_t id, struct field_names *names)
 {
     struct key key = table__key_i32(edit, PART_SCHEMA, id);
     struct str row;
@@ -185,6 +229,8 @@ static status remove_schema(struct table_edit *edit, int32_t id)
     TRY(table__get(edit, &key, &row, &found));
     if (!found)
         return OK;
+    if (names->current != NULL)
+        TRY(add_former_names(edit, row, names));
     TRY(table__delete(edit, &key));
     table__items_remove(&edit->schemas, id);
     if (edit->has_last_schema && edit->last_schema_id == id)
@@ -200,15 +246,17 @@ status table__update_remove_schemas(struct table_edit *edit, const struct json *
     TRY(json_need_array(update, "schema-ids", "remove-schemas", diag, &ids));
     struct json_iter iter = json_iter(ids);
     const struct json *value;
+    struct field_names names;
+    TRY(begin_former_names(edit, &names));
     while (json_next(&iter, NULL, &value)) {
         int32_t id = 0;
         if (!json_as_i32(value, &id))
             return FAIL(diag, INVALID, "remove-schemas: schema-ids must be integers");
         if (id == edit->now.current_schema_id)
             return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot remove the current schema");
-        TRY(remove_schema(edit, id));
+        TRY(remove_schema(edit, id, &names));
     }
-    return OK;
+    return keep_former_names(edit, &names);
 }
 
 status table__schema_to_bind(struct table_edit *edit, const char *what, const struct schema **out)
