@@ -3,9 +3,12 @@
 
 import contextlib
 import datetime
+import http.client
+import http.server
 import json
 import math
 import os
+import re
 import select
 import socket
 import socketserver
@@ -237,6 +240,80 @@ def test_a_topic_made_anew_is_a_question(group):
         here.resume("t", "earliest")
         here.took("t", 40)
         expect(ids(here.rows("t")) == [*range(10), *range(100, 130)], "each once")
+
+
+def test_a_compacted_topic_made_anew_is_a_second_question(group):
+    with lake(group) as here:
+        topic = here.topic()
+
+        def produce(start, end):
+            here.broker.produce(topic, [(each, {"partition_key": each.decode()})
+                                        for each in numbered(start, end)], batch=0)
+        produce(0, 3)
+        here.pipeline("t", topic)
+        here.took("t", 3)
+        here.pause("t")
+        here.broker.admin("DELETE", f"{TOPICS}/{topic}?force=true")
+        here.broker.create_topic(topic)
+        here.broker.admin("PUT", f"{TOPICS}/{topic}/subscription/keeper")
+        produce(10, 13)
+        ledger = open_ledger(here, topic)
+        compact(here, topic)
+        here.broker.trim(topic)
+        here.broker.admin("DELETE", f"{TOPICS}/{topic}/subscription/keeper?force=true")
+        produce(13, 14)
+        compact(here, topic)
+        here.broker.trim(topic)
+        until_trimmed(here, topic, ledger)
+        here.resume("t")
+        here.question("t", "topic-changed")
+        here.resume("t", "earliest")
+        expect("compacted form" in here.question("t", "truncated")["text"], "it tells of the gap")
+        left = sum(each["entries"] for each in here.broker.stats(topic)["ledgers"])
+        here.resume("t", "earliest")
+        produce(14, 15)
+        here.took("t", 4 + left)
+        expect(ids(here.rows("t")) == [0, 1, 2, *range(14 - left, 15)], here.rows("t"))
+
+
+@contextlib.contextmanager
+def as_version_3(admin_url):
+    """The admin API without the headers about transactions."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def relay(self):
+            far = http.client.HTTPConnection(admin_url.removeprefix("http://"))
+            far.request(self.command, self.path,
+                        self.rfile.read(int(self.headers.get("Content-Length", 0))),
+                        {"Content-Type": "application/json"})
+            answer = far.getresponse()
+            body = answer.read()
+            far.close()
+            if self.path.endswith("/brokers/version"):
+                body = re.sub(rb"^4\.\d+\.\d+$", b"3.0.2", body)
+            self.send_response(answer.status)
+            for name, value in answer.getheaders():
+                if re.match(r"x-pulsar-(?!txn-)|content-type", name.lower()):
+                    self.send_header(name, value)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+        do_GET = do_PUT = do_POST = relay
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_address[1]}"
+        server.shutdown()
+
+
+def test_an_old_broker_is_named_at_an_aborted_transaction(group):
+    with lake(group) as here, as_version_3(here.broker.admin_url) as url:
+        here.from_java()
+        here.pipeline("old", "transactions", pulsar_admin=url)
+        text = here.question("old", "rejected")["text"]
+        expect("Pulsar 3.0.2" in text and "4.0 or later" in text, text)
 
 
 def test_only_committed_transactions_are_read(group):

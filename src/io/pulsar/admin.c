@@ -6,6 +6,8 @@
 #include "io/pulsar/pulsar_internal.h"
 
 enum { TIMEOUT_MS = 15000, REDIRECTS_MAX = 5, NO_SCHEMA_MS = 10000 };
+/* Brokers describe an entry's transaction since https://github.com/apache/pulsar/pull/22762. */
+enum { OLDEST_MAJOR = 4, VERSION_BYTES_MAX = 32 };
 
 /* --- addresses --- */
 
@@ -150,6 +152,24 @@ status pulsar__ask(struct pulsar *pulsar, const char *method, const char *kind, 
     return code / 100 == 2 || code == 404 || code == 409 || code / 100 == 5
                ? OK
                : pulsar__refuse(pulsar, rest, out, diag);
+}
+
+struct str pulsar__old_version(struct pulsar *pulsar)
+{
+    const struct http_header header = {STR("Authorization"), pulsar->authorization};
+    struct str base = BUF_ITEMS(pulsar->admin_urls, struct str)[pulsar->admin_at], major;
+    const struct http_client_request request = {
+        "GET", arena_printf(&pulsar->scrap, "%.*s/admin/v2/brokers/version", STR_ARG(base)).data,
+        &header, pulsar->options.token.size > 0, STR("")};
+    struct http_client_answer answer;
+    uint64_t number;
+    if (!is_ok(call(pulsar, request, NULL, &answer)) || answer.status_code != 200)
+        return STR("");
+    struct str version = str_cut(str_trim(answer.body), VERSION_BYTES_MAX), rest = version;
+    return is_host(version) && str_split(&rest, '.', &major) && str_to_u64(major, &number) &&
+                   number < OLDEST_MAJOR
+               ? version
+               : STR("");
 }
 
 /* Another server says 404, too, but gives no reason. */

@@ -18,7 +18,9 @@ static enum pulsar_entry kind_of(const struct http_client_answer *answer)
     uint64_t chunk, chunks;
     if (http_client_header(answer, "x-pulsar-message-id").size == 0)
         return PULSAR_UNDESCRIBED;
-    if (says(answer, "x-pulsar-txn-uncommitted"))
+    /* Newer brokers use the second header for an entry that waits behind an open transaction. */
+    if (says(answer, "x-pulsar-txn-uncommitted") ||
+        str_is(http_client_header(answer, "x-pulsar-txn-consumable"), "false"))
         return PULSAR_UNCOMMITTED;
     if (http_client_header(answer, "x-pulsar-marker-type").size > 0 ||
         says(answer, "x-pulsar-txn-aborted"))
@@ -51,7 +53,7 @@ enum pulsar_entry pulsar__describe_entry(struct pulsar *pulsar, struct pulsar_pa
                                                                           : PULSAR_NOT_ASKED;
 }
 
-const char *pulsar__why_unreadable(enum pulsar_entry entry)
+static const char *reason_of(enum pulsar_entry entry)
 {
     switch ((int)entry) {
     case PULSAR_ENCRYPTED: return "it is encrypted";
@@ -62,6 +64,17 @@ const char *pulsar__why_unreadable(enum pulsar_entry entry)
         return "the broker cannot describe it; it is damaged, or a chunk of a compressed message";
     default: return "Pulsar's library drops it, as it does a damaged one";
     }
+}
+
+struct str pulsar__why_unreadable(struct pulsar *pulsar, enum pulsar_entry entry)
+{
+    struct str version = entry == PULSAR_MESSAGE ? pulsar__old_version(pulsar) : STR("");
+    if (version.size > 0)
+        return arena_printf(&pulsar->scrap,
+                            "it is damaged, or of an aborted transaction. Pulsar %.*s may not tell "
+                            "these apart: upgrade the brokers to 4.0 or later",
+                            STR_ARG(version));
+    return str_from(reason_of(entry));
 }
 
 /* The broker writes a time in its own zone: 2026-01-31T13:00:00.5+01:00. */

@@ -133,6 +133,8 @@ status pulsar__load(struct pulsar_library *library, struct arena *arena, struct 
 
 /* --- admin.c --- */
 
+/* The broker's version if it is older than 4.0; else, or if it does not tell, empty. */
+struct str pulsar__old_version(struct pulsar *pulsar);
 status pulsar__admin_open(struct pulsar *pulsar, struct diag *diag);
 /* A request below /admin/v2/KIND/TENANT/NAMESPACE. `rest` is empty or begins with a slash; its data
  * may be NULL. The answer is in `scrap`, with the status 2xx, 404, 409 or 5xx. Else UNAVAILABLE. */
@@ -220,7 +222,7 @@ enum pulsar_entry {
 };
 /* What the entry at `next` is. */
 enum pulsar_entry pulsar__describe_entry(struct pulsar *pulsar, struct pulsar_partition *partition);
-const char *pulsar__why_unreadable(enum pulsar_entry entry);
+struct str pulsar__why_unreadable(struct pulsar *pulsar, enum pulsar_entry entry);
 /* Whether the entry was published before a whole second. A damaged one counts as newer. */
 status pulsar__is_older(struct pulsar *pulsar, const struct pulsar_partition *partition,
                         struct source_position at, int64_t time_ms, struct diag *diag, bool *out);

@@ -123,13 +123,14 @@ static enum step tell_unreadable(struct visiting *v, struct pulsar_partition *p,
 {
     struct source_message message = {.event = SOURCE_MESSAGE, .time_ms = -1};
     char text[PULSAR_TEXT_MAX];
+    struct str why = pulsar__why_unreadable(v->pulsar, entry);
     message.next = p->fetched.message != NULL ? p->fetched.at : behind_entry(&p->next);
     message.next.offset = p->next.offset + 1;
     (void)snprintf(text, sizeof(text),
                    "the entries from %" PRId64 ":%" PRId64 " to before %" PRId64 ":%" PRId64
-                   " cannot be read, and would be lost. Of the first: %s",
+                   " cannot be read, and would be lost. Of the first: %.*s",
                    p->next.ledger, p->next.entry, message.next.ledger, message.next.entry,
-                   pulsar__why_unreadable(entry));
+                   STR_ARG(why));
     message.label.unreadable = str_from(text);
     return tell(v, p, &message, NULL);
 }

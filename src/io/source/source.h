@@ -23,7 +23,7 @@ struct source_position {
 struct source_progress {
     struct source_position committed, reached;
     uint64_t caught_up_ms; /* the wall time at which there was nothing behind them; 0: unknown */
-    bool is_new;           /* the pipeline has never had a position here */
+    bool is_new;           /* the pipeline has no position here, and has accepted no loss */
 };
 struct source_place {
     struct str topic; /* ends with a zero byte, as all names of topics here */
