@@ -6,7 +6,7 @@
  * An input is a letter for the format, and then the schema, the key, the value and the headers,
  * with "\n--\n" between them. The registry has that schema under every id. A capital letter
  * gives the pipeline a key. With k, the size of the schema chooses the key's format. With b, the
- * schema is a broker's answer.
+ * schema is a broker's answer. One size in three has rules that rename, drop and flatten fields.
  */
 #include "worker/decode/format.h"
 
@@ -27,6 +27,9 @@ static const struct {
              {'r', PIPELINE_AVRO, "", PIPELINE_APICURIO},
              {'k', PIPELINE_JSON, "JSON"},
              {'b', PIPELINE_JSON, "", PIPELINE_IN_BROKER}};
+
+static const char rules[] = "{\"rename\":{\"b\":\"c\",\"a.id\":\"id\",\"a.b.c\":\"a.b.d\"},"
+                            "\"drop\":[\"c\",\"tags.x\"],\"flatten\":[\"a\",\"city\"]}";
 
 struct one_schema {
     struct format_registry base;
@@ -127,6 +130,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             (enum pipeline_key_format)(registry.text.size % (PIPELINE_KEY_UUID + 1));
     if (data[0] < 'a')
         definition.key = parsed(&arena, STR("[\"id\"]"));
+    if (size % 3 == 0)
+        ASSERT(
+            is_ok(pipeline_rules_read(parsed(&arena, str_from(rules)), &arena, NULL, &definition)));
     ASSERT(is_ok(format_create(&definition, &registry.base, NULL, &decoder)));
     struct str key = next_part(&rest);
     struct str value = next_part(&rest);

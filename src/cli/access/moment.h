@@ -8,8 +8,6 @@
 
 /* RFC 3339 with any offset, or only a date, which means its start in UTC. */
 bool moment_read(struct str text, uint64_t *out_ms);
-/* The same, with the milliseconds. */
-bool moment_read_exact(struct str text, uint64_t *out_ms);
 /* The value of a flag: the same, or a length of time such as 8h. That counts from now, backwards
  * with `is_past`. An absent flag leaves *out_ms as it is. USAGE. */
 status moment_of_flag(struct cli *cli, const char *flag, bool is_past, struct diag *diag,

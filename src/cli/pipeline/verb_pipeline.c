@@ -6,6 +6,7 @@
 #include "cli/args.h"
 #include "cli/pipeline/pipeline.h"
 #include "cli/signals.h"
+#include "state/pipelines/pipelines.h"
 
 #include <inttypes.h>
 
@@ -115,34 +116,15 @@ static struct str lag_of(struct cli *cli, const struct json *pipeline, const str
 
 static void propose_answers(struct cli *cli, FILE *file, struct str name, struct str kind)
 {
-    static const struct {
-        const char *kind, *words, *effect;
-    } answers[] = {
-        {"truncated", "--from earliest", "go on with the oldest message that the broker has"},
-        {"truncated", "--from latest", "also skip what the broker still has"},
-        {"topic-changed", "--from earliest", "read the topic from its beginning"},
-        {"topic-changed", "--from latest", "read only new messages"},
-        {"topic-changed", "--from same", "the offsets still hold"},
-        {"cluster-changed", "--from same", "the offsets hold in this cluster"},
-        {"cluster-changed", "--from earliest", "read all topics from their beginning"},
-        {"cluster-changed", "--from latest", "read only new messages"},
-        {"table-changed", "--from same", "go on without the lost rows"},
-        {"table-changed", "--from earliest", "read all again; rows that are left come twice"},
-        {"deletes-missed", "--from same", "go on; rows that were deleted meanwhile may stay"},
-        {"deletes-missed", "--from earliest", "after you have emptied the table: read all again"},
-        {"key-changed", "--from same", "go on with the new key"},
-        {"rejected", "--from same", "try again, after you have changed the table or the pipeline"},
-        {"rejected", "--from reject", "put the message into the rejected table, and go on"}};
     const char *flag = pipeline__warehouse_flag(cli);
     if (str_is(kind, "table-changed"))
         fprintf(file,
                 "  tarn pipeline rewind %.*s --to-snapshot ID%s  # after a rollback: read the lost "
                 "rows again\n",
                 STR_ARG(name), flag);
-    for (size_t i = 0; i < COUNTOF(answers); i++)
-        if (str_is(kind, answers[i].kind))
-            fprintf(file, "  tarn pipeline resume %.*s %s%s  # %s\n", STR_ARG(name),
-                    answers[i].words, flag, answers[i].effect);
+    for (const struct pipelines_answer *at = NULL; (at = pipelines_next_answer(kind, at)) != NULL;)
+        fprintf(file, "  tarn pipeline resume %.*s --from %s%s  # %s\n", STR_ARG(name), at->from,
+                flag, at->effect);
 }
 
 static void explain_rejections(struct cli *cli, FILE *file, const struct json *pipeline)

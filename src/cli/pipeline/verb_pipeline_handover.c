@@ -307,6 +307,8 @@ static void write_head(struct handover *handover)
                "-- Flink SQL that goes on where the pipeline %.*s is paused. Flink needs Kafka's\n"
                "-- SQL connector, and what `tarn connect flink` names. Replace words that begin "
                "with YOUR-.\n"
+               "-- Flink matches names exactly. If the messages spell a field otherwise than its\n"
+               "-- column, give the source table the field's name, or the column is NULL.\n"
                "-- Start it once; later, only from a savepoint or a checkpoint.\n"
                "-- The way back: stop the job with a savepoint, read the offsets of the consumer "
                "group\n-- flink-%.*s, and give them to\n"
@@ -339,6 +341,8 @@ static const char *obstacle(const struct handover *handover, const struct json *
     bool has_offsets = false;
     if (handover->definition.route_by.size > 0)
         return "it chooses tables by a field, and Flink SQL names each table";
+    if (handover->definition.rule_count > 0)
+        return "it renames, drops or flattens fields, and the printed statement would not";
     if (handover->definition.format == PIPELINE_PROTOBUF)
         return "Flink SQL does not read Protobuf with a schema registry";
     if (json_get(pipeline, "question") != NULL)

@@ -37,6 +37,16 @@ static void print_rows(struct cli *cli, const struct json *rows)
     }
 }
 
+static void print_names(struct cli *cli, const char *before, const struct json *names)
+{
+    struct str name;
+    for (size_t i = 0; json_as_str(json_at(names, i), &name); i++) {
+        fputs(i == 0 ? before : ",", cli->out);
+        print_safe(cli->out, name);
+    }
+    fputs(json_size(names) > 0 ? "\n" : "", cli->out);
+}
+
 static void print_one_table(struct cli *cli, const struct json *table)
 {
     struct str change = json_text(table, "change");
@@ -46,6 +56,11 @@ static void print_one_table(struct cli *cli, const struct json *table)
                                            : "\nIt would write into the table ",
                json_text(table, "name"));
     verb_print_columns(cli, json_get(table, "schema"));
+    print_names(cli, "These fields are not stored, because their columns were dropped: ",
+                json_get(table, "left-out"));
+    print_names(cli,
+                "Every message is appended. To replace rows by the identifier fields, add --key ",
+                json_get(table, "offered-key"));
     fprintf(cli->out, "\nrows: %" PRIu64 ", deletes: %" PRIu64 "; the first rows:\n",
             json_u64_or(table, "rows", 0), json_u64_or(table, "deletes", 0));
     print_rows(cli, json_get(table, "first-rows"));

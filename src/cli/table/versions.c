@@ -5,6 +5,7 @@
 #include "cli/table/versions.h"
 
 #include "base/suggest.h"
+#include "base/timefmt.h"
 #include "cli/access/moment.h"
 #include "cli/args.h"
 #include "cli/child_worker.h"
@@ -87,7 +88,7 @@ static int find_plain(struct versions *versions, struct str text, const struct h
         return CLI_OK;
     if (word != NULL && !str_to_i64(text, &id) && settings_duration_ms(word, &ms))
         ms = now_ms - u64_min(ms, now_ms);
-    else if (!moment_read_exact(text, &ms))
+    else if (!timefmt_read_typed(text, &ms))
         return refuse_unknown(versions, text);
     *out = table_history_at(&versions->history, ms);
     /* The history shows a commit's time without its fraction, which is a time before the commit. */

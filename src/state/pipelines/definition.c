@@ -35,7 +35,7 @@ static const char *const members[] = {
 static const char *const later_members[] = {
     "token-url", "token-scope", "aws-region", "kafka-settings", "registry-api", "registry-context",
     "registry-token-url", "registry-token-scope", "key-format", "time-unit", "on-reject",
-    "pulsar-admin", "pulsar-namespace", "pulsar-subscription", NULL};
+    "pulsar-admin", "pulsar-namespace", "pulsar-subscription", "rename", "drop", "flatten", NULL};
 /* clang-format on */
 
 struct reading {
@@ -308,12 +308,12 @@ static status read_start(const struct reading *r, struct pipeline_definition *d)
         d->start = PIPELINE_EARLIEST;
     else if (str_is(start, "latest"))
         d->start = PIPELINE_LATEST;
-    else if (timefmt_read(start, &d->start_ms))
+    else if (timefmt_read(start, &d->start_ms) || timefmt_read_typed(start, &d->start_ms))
         d->start = PIPELINE_AT_TIME;
     else
-        return FAIL(
-            r->diag, INVALID,
-            "\"start\" of a pipeline is earliest, latest or a time as 2026-01-31T12:00:00Z");
+        return FAIL(r->diag, INVALID,
+                    "\"start\" of a pipeline is earliest, latest, a date, or a time such as "
+                    "2026-01-31T12:00:00+01:00");
     return OK;
 }
 
@@ -586,6 +586,7 @@ status pipeline_definition_read(const struct json *object, struct arena *arena, 
     TRY(read_security(&r, &d));
     TRY(read_secrets(&r, &d));
     TRY(read_format(&r, &d));
+    TRY(pipeline_rules_read(object, arena, diag, &d));
     TRY(read_tables(&r, &d));
     *out = d;
     return OK;
@@ -598,4 +599,13 @@ bool pipeline_definition_is_of_0_2(const struct json *object)
     return place_of(mechanisms, mechanism) < PIPELINE_OAUTHBEARER &&
            is_ok(check_members(object, members, none, NULL)) &&
            is_ok(check_members(json_get(object, "secrets"), secrets, none, NULL));
+}
+
+bool pipeline_definition_needs_0_4_3(const struct json *object)
+{
+    struct str start = json_text(object, "start");
+    uint64_t ms;
+    return json_get(object, "rename") != NULL || json_get(object, "drop") != NULL ||
+           json_get(object, "flatten") != NULL ||
+           (timefmt_read_typed(start, &ms) && !timefmt_read(start, &ms));
 }

@@ -16,6 +16,7 @@ enum {
     PIPELINE_TABLES_MAX = 64,       /* that one commit changes */
     PIPELINE_TASKS_MAX = 64,
     PIPELINE_KEY_MAX = 16, /* columns of a key */
+    PIPELINE_RULES_MAX = 256,
     PIPELINE_DEFINITION_MAX = 65536,
     PIPELINE_SUBSCRIPTION_SIZE = 512
 };
@@ -81,6 +82,19 @@ enum pipeline_part {
 };
 enum { PIPELINE_PARTS = 6 };
 
+/* What happens to a field of the messages before it meets the table. */
+enum pipeline_action {
+    PIPELINE_RENAME, /* it stays in its struct */
+    PIPELINE_LIFT,   /* it becomes a top-level field */
+    PIPELINE_DROP,
+    PIPELINE_FLATTEN /* its fields take its place, as "customer_id" */
+};
+struct pipeline_rule {
+    enum pipeline_action action;
+    struct str path; /* in the message: "customer.id" */
+    struct str name; /* the new one; may be empty */
+};
+
 /* Texts and JSON values are borrowed from the document. An absent text is empty, an absent JSON
  * value NULL. */
 struct pipeline_definition {
@@ -112,6 +126,8 @@ struct pipeline_definition {
     enum pipeline_time_unit time_unit;
     const struct json *csv_columns; /* names */
     char csv_delimiter;
+    const struct pipeline_rule *rules; /* in the arena */
+    size_t rule_count;
 
     /* The member "secrets". The server stores it sealed, and gives it only to workers. */
     struct str sasl_password, client_key, client_key_password, registry_password, registry_token;
@@ -144,6 +160,8 @@ status pipeline_definition_check(const struct json *object, struct arena *arena,
                                  struct pipeline_definition *out);
 /* Whether programs before release 0.3.3 can read the definition, which must be valid. */
 bool pipeline_definition_is_of_0_2(const struct json *object);
+/* Whether only programs from release 0.4.3 on can read it. */
+bool pipeline_definition_needs_0_4_3(const struct json *object);
 bool pipeline_is_pulsar(struct str brokers);
 /* Whether the text is a name that Kafka allows for a topic. */
 bool pipeline_is_topic(struct str name);
@@ -164,6 +182,14 @@ bool pipeline_is_same_key(const struct json *a, const struct json *b);
 const char *pipeline_mechanism_name(enum pipeline_mechanism mechanism);
 /* "offset": its name in the member "columns". Its column is named "_kafka_offset". */
 const char *pipeline_part_name(enum pipeline_part part);
+
+/* --- mapping.c --- */
+
+/* Sets `rules`. INVALID, NOMEM. */
+status pipeline_rules_read(const struct json *object, struct arena *arena, struct diag *diag,
+                           struct pipeline_definition *out);
+bool pipeline_has_same_rules(const struct pipeline_definition *a,
+                             const struct pipeline_definition *b);
 
 /* --- pulsar.c --- */
 

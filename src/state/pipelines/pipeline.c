@@ -57,6 +57,10 @@ static status take_definition(struct pipelines_context *context, const struct js
     if (pipeline->definition.is_pulsar)
         TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_4, "a pipeline from Pulsar",
                                  catalog->diag));
+    if (pipeline_definition_needs_0_4_3(given))
+        TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_4_3,
+                                 "a pipeline that maps fields, or starts at a date or a local time",
+                                 catalog->diag));
     if (!pipeline_definition_is_of_0_2(given))
         TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_3_3,
                                  "a pipeline with these fields", catalog->diag));
@@ -264,11 +268,19 @@ static status answer(struct pipelines_context *context, struct pipelines_row *pi
 {
     struct pipelines_partition *partitions;
     size_t count;
+    /* Only the answer to `truncated` accepts that a compacted topic has older messages. */
+    bool starts_again = pipeline->definition.is_pulsar && str_is(from, "earliest") &&
+                        pipeline->question != PIPELINES_TRUNCATED;
+    if (starts_again)
+        TRY(cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_4_3,
+                                    context->catalog->diag, &starts_again));
     TRY(pipelines_partitions(context, pipeline, &partitions, &count));
     for (size_t i = 0; i < count; i++) {
         struct pipelines_partition *partition = &partitions[i];
-        if (is_in_question(pipeline, from, partition))
+        if (is_in_question(pipeline, from, partition)) {
             answer_for(pipeline, from, partition);
+            partition->is_new = starts_again;
+        }
         /* Other tasks would ask about their partitions of the topic, for the same pause. */
         if (pipeline->question == PIPELINES_DELETES_MISSED &&
             str_eq(partition->topic, pipeline->question_topic))
@@ -318,6 +330,7 @@ static status set_offsets(struct pipelines_context *context, struct pipelines_ro
             partition.is_dormant = true; /* until a report shows that it exists */
         }
         partition.mark = STR("");
+        partition.is_new = false;
         partition.timestamp_ms = partition.rejects_before = 0;
         catch_up__set(&partition, 0);
         TRY(pipelines__put_partition(context, pipeline, &partition));

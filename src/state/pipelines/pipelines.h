@@ -137,6 +137,7 @@ struct pipelines_partition {
     int64_t rejects_before; /* messages before this offset are rejected without a question */
     bool has_rates;
     bool is_in_question;
+    bool is_new; /* only with Pulsar: it starts again, and nobody has accepted a loss before it */
     bool is_dormant; /* the definition may not name its topic any more; a report ends this */
 };
 
@@ -216,3 +217,15 @@ bool pipelines_is_commit(const struct catalog_request *request);
  */
 status pipelines_mutate(struct pipelines_writer *writer, const struct catalog_request *request,
                         struct catalog_response *out);
+
+/* --- answers.c --- */
+
+/* What a person can answer to a question. */
+struct pipelines_answer {
+    const char *question; /* "truncated" */
+    const char *from;     /* "earliest" */
+    const char *effect;
+};
+/* Walks over the answers to a question: begin with NULL. NULL is the end. */
+const struct pipelines_answer *pipelines_next_answer(struct str question,
+                                                     const struct pipelines_answer *last);

@@ -95,6 +95,7 @@ static status compare_counts(struct report *report, const struct json *item, int
         if (__builtin_add_overflow(end, base, &end))
             return FAIL(report->context->catalog->diag, INVALID, "\"end\" is too large");
         first += base;
+        partition->is_new = false;
         partition->next = partition->next == PIPELINES_EARLIEST ? first : end;
         TRY(pipelines__position(report->context, report->pipeline, item, key,
                                 &partition->position));
@@ -103,15 +104,14 @@ static status compare_counts(struct report *report, const struct json *item, int
     partition->is_in_question = first > partition->next;
     if (partition->is_in_question)
         ask(report, PIPELINES_TRUNCATED, partition->topic,
-            arena_printf(report->context->catalog->arena,
-                         "Pulsar may have deleted messages that no table has: partition %" PRIu32
-                         " of %.*s no longer has the position %.*s, at which the pipeline %s",
-                         partition->partition, STR_ARG(partition->topic),
-                         STR_ARG(partition->position),
-                         partition->next > 0
-                             ? "is"
-                             : "begins. If the topic is compacted, they are left only in its "
-                               "compacted form, which tarn does not read"));
+            arena_printf(
+                report->context->catalog->arena,
+                "Pulsar may have deleted messages that no table has: partition %" PRIu32
+                " of %.*s no longer has the position %.*s, at which the pipeline %s. If the "
+                "topic is compacted, they may be left only in its compacted form, which "
+                "tarn does not read",
+                partition->partition, STR_ARG(partition->topic), STR_ARG(partition->position),
+                partition->next > 0 ? "is" : "begins"));
     return OK;
 }
 
@@ -370,7 +370,8 @@ static const struct field own_items[] = {OWN("topic", TEXT, topic, 0),
                                          OWN("mark", TEXT, mark, 0),
                                          OWN("timestamp-ms", I64, timestamp_ms, 0),
                                          OWN("caught-up-ms", U64, caught_up_ms, 0),
-                                         OWN("rejects-before", I64, rejects_before, 0)};
+                                         OWN("rejects-before", I64, rejects_before, 0),
+                                         OWN("is-new", BOOL, is_new, 0)};
 static const struct fields own_fields = {own_items, COUNTOF(own_items), "a task's partition"};
 
 static status write_tables(const struct report *report, struct json_writer *w)

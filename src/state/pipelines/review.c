@@ -117,6 +117,11 @@ status review__definition(struct pipelines_context *context, struct pipelines_ro
                         "the pipeline got another route-by, so a row whose changes now go to "
                         "another table stays as it is",
                         STR("")));
+    if (!pipeline_has_same_rules(before, now))
+        TRY(doubts__add(context, pipeline,
+                        "the pipeline renames, drops or flattens other fields than before, so "
+                        "earlier rows may have their values in other columns",
+                        STR("")));
     TRY(review_topics(context, pipeline, before));
     return review_rejections(context, pipeline, before);
 }

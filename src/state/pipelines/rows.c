@@ -128,7 +128,8 @@ static const struct field partition_items[] = {PARTITION("topic", TEXT, topic),
                                                PARTITION("goal-ms", U64, goal_ms),
                                                PARTITION("rejects-before", I64, rejects_before),
                                                PARTITION("position", TEXT, position),
-                                               PARTITION("oldest", TEXT, oldest)};
+                                               PARTITION("oldest", TEXT, oldest),
+                                               PARTITION("new", BOOL, is_new)};
 static const struct fields partition_fields = {partition_items, COUNTOF(partition_items),
                                                "a pipeline's partition",
                                                .row_status = STATUS_CORRUPT};

@@ -214,6 +214,27 @@ static status write_unfilled(struct pipelines_context *context,
     return OK;
 }
 
+static status warn_of_table(struct pipelines_context *context, const struct pipeline_definition *d,
+                            const struct pipelines_change *change, struct buf *out)
+{
+    struct buf key;
+    buf_init(&key, context->catalog->arena, SIZE_MAX);
+    if (change->snapshot != CATALOG_NO_SNAPSHOT && d->start != PIPELINE_LATEST)
+        buf_printf(out, "the table %.*s has rows already. If they are from the same messages, %s",
+                   STR_ARG(change->table),
+                   pipeline_follows_keys(d) ? "they go back to older values until the lag is 0"
+                                            : "they will be there twice");
+    if (change->id != 0 && !pipeline_follows_keys(d))
+        TRY(catalog_identifier_names(context->catalog, context->warehouse.id, change->id, &key));
+    if (key.size > 0)
+        buf_printf(out,
+                   "%s table %.*s has identifier fields, but the pipeline has no key and appends "
+                   "every message. To replace rows instead, give it --key %.*s",
+                   out->size > 0 ? ". The" : "the", STR_ARG(change->table),
+                   STR_ARG(buf_view(&key)));
+    return buf_finish(out, "a warning", context->catalog->diag);
+}
+
 /* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
  * routes and of patterns have no names yet. */
 static status write_warning(struct pipelines_context *context, const struct pipelines_row *pipeline,
@@ -221,28 +242,21 @@ static status write_warning(struct pipelines_context *context, const struct pipe
 {
     const struct pipeline_definition *d = &pipeline->definition;
     struct arena *arena = context->catalog->arena;
-    struct pipelines_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
-    bool has_key = pipeline_follows_keys(d);
-    if (pipeline->last_commit_ms != 0 || d->start == PIPELINE_LATEST)
+    struct buf warning;
+    buf_init(&warning, arena, SIZE_MAX);
+    if (pipeline->last_commit_ms != 0)
         return OK;
-    for (size_t i = 0; i < u64_max(json_size(d->topics), 1); i++) {
+    for (size_t i = 0; i < u64_max(json_size(d->topics), 1) && warning.size == 0; i++) {
+        struct pipelines_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
         struct str topic = STR("");
         (void)json_as_str(json_at(d->topics, i), &topic);
         if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
             return NO_MEMORY(context->catalog->diag);
         if (change.table.size > 0)
             TRY(tables__look(context, pipeline, &change));
-        if (change.snapshot == CATALOG_NO_SNAPSHOT)
-            continue;
-        jw_put_nonempty(w, "warning",
-                        arena_printf(arena,
-                                     "the table %.*s has rows already. If they are from the same "
-                                     "messages, %s",
-                                     STR_ARG(change.table),
-                                     has_key ? "they go back to older values until the lag is 0"
-                                             : "they will be there twice"));
-        break;
+        TRY(warn_of_table(context, d, &change, &warning));
     }
+    jw_put_nonempty(w, "warning", buf_view(&warning));
     return OK;
 }
 

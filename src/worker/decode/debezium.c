@@ -6,6 +6,8 @@
  */
 #include "worker/decode/debezium.h"
 
+#include "table/schema/field_names.h"
+
 /* PostgreSQL does not log a large value that an update leaves as it is. Debezium puts this in its
  * place: as text, as bytes, as an array of its bytes, or as the UUID that is named by it. */
 #define PLACEHOLDER "__debezium_unavailable_value"
@@ -48,8 +50,8 @@ status debezium_check_key(const struct debezium_change *change, const struct jso
     for (struct json_iter iter = json_iter(key); json_next(&iter, NULL, &column);) {
         struct str name = STR("");
         (void)json_as_str(column, &name);
-        const struct json *before = json_get_str(change->before, name);
-        if (!json_is_null(before) && !json_equal(before, json_get_str(change->after, name)))
+        const struct json *before = field_names_value(change->before, name);
+        if (!json_is_null(before) && !json_equal(before, field_names_value(change->after, name)))
             return FAIL(diag, INVALID,
                         "the update changes \"%.*s\", a column of the key, so the old row would "
                         "stay; use the primary key of the source table as the key",
@@ -61,8 +63,8 @@ status debezium_check_key(const struct debezium_change *change, const struct jso
 status debezium_check_route(const struct debezium_change *change, struct str field,
                             struct diag *diag)
 {
-    const struct json *before = json_get_str(change->before, field);
-    if (json_is_null(before) || json_equal(before, json_get_str(change->after, field)))
+    const struct json *before = field_names_value(change->before, field);
+    if (json_is_null(before) || json_equal(before, field_names_value(change->after, field)))
         return OK;
     return FAIL(diag, INVALID,
                 "the update changes \"%.*s\", which chooses the table, so the old row would stay; "

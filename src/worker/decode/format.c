@@ -4,8 +4,10 @@
  */
 #include "worker/decode/format.h"
 
+#include "table/schema/field_names.h"
 #include "worker/decode/debezium.h"
 #include "worker/decode/decoders.h"
+#include "worker/decode/mapping.h"
 #include "worker/decode/pulsar_schema.h"
 
 enum {
@@ -19,6 +21,10 @@ struct format_decoder {
     struct arena scratch;          /* for one message */
     struct schemas schemas;
     size_t number_key_size; /* of a key that was the key of its row as a binary number; or 0 */
+    struct mapped_type {
+        const struct json *sent, *mapped;
+    } mapped_types[16]; /* the latest ones */
+    size_t mapped_count;
 };
 
 /* One call of format_decode. */
@@ -36,6 +42,7 @@ struct decoded {
     struct known_schema *schema;
     struct shape *shape;
     const struct json *type; /* of a key that is one value */
+    bool has_column_names;   /* the definition has given them, so no rule applies */
 };
 
 /* --- the decoder --- */
@@ -265,6 +272,36 @@ static status type_of(const struct call *c, const struct decoded *decoded, const
     return schemas_type(&c->decoder->schemas, decoded->schema, decoded->shape, c->diag, out);
 }
 
+/* --- the definition's rules --- */
+
+static status map_row(const struct call *c, bool is_key, const struct json **in_row)
+{
+    if (LIKELY(c->decoder->definition->rule_count == 0) || *in_row == NULL)
+        return OK;
+    struct row_text text = new_text(c);
+    return mapping_row(c->decoder->definition, *in_row, is_key, &text, c->arena, in_row);
+}
+
+static status map_type(const struct call *c, const struct json **in_type)
+{
+    struct format_decoder *d = c->decoder;
+    struct mapped_type made = {.sent = *in_type};
+    if (LIKELY(d->definition->rule_count == 0) || made.sent == NULL)
+        return OK;
+    for (size_t i = 0; i < COUNTOF(d->mapped_types); i++) {
+        if (d->mapped_types[i].sent != made.sent)
+            continue;
+        *in_type = d->mapped_types[i].mapped;
+        return OK;
+    }
+    struct row_text text = new_text(c);
+    TRY(mapping_type(d->definition, made.sent, &text));
+    TRY(schemas_keep(&d->schemas, buf_view(&text.out), c->diag, &made.mapped));
+    d->mapped_types[d->mapped_count++ % COUNTOF(d->mapped_types)] = made;
+    *in_type = made.mapped;
+    return OK;
+}
+
 /* --- deleting by the key of a message --- */
 
 /* The row of a key that is one value: `value` of the shape `sent`, or else the bytes `plain`. It
@@ -289,7 +326,7 @@ static status single_key(const struct call *c, const struct json *value, struct 
     else
         TRY(plain_key_row(&text, c->key_format, plain, &shape));
     buf_byte(&text.out, '}');
-    *out = (struct decoded){0};
+    *out = (struct decoded){.has_column_names = true};
     TRY(shape_write_type(&row, c->diag, &type.out));
     TRY(schemas_keep(&c->decoder->schemas, buf_view(&type.out), c->diag, &out->type));
     return row_finish(&text, c->arena, &out->json);
@@ -302,7 +339,7 @@ static void watch_key(struct format_decoder *decoder, struct str key, const stru
     struct str name;
     if (key.size <= sizeof(int64_t) && json_size(decoder->definition->key) == 1 &&
         json_as_str(json_at(decoder->definition->key, 0), &name) &&
-        plain_key_is_number(key, json_get_str(row, name)))
+        plain_key_is_number(key, field_names_value(row, name)))
         decoder->number_key_size = key.size;
 }
 
@@ -319,7 +356,8 @@ static status decode_key(const struct call *c, struct str key, struct decoded *o
         return single_key(c, NULL, NULL, key, out);
     if (definition->format == PIPELINE_BYTES)
         return decode_bytes(c, key, out);
-    if (definition->format == PIPELINE_CSV && json_size(definition->key) > 1)
+    out->has_column_names = definition->format == PIPELINE_CSV && json_size(definition->key) > 1;
+    if (out->has_column_names)
         return decode_csv(c, definition->key, key, out);
     if (!has_shape && key.size > 0 && key.size == c->decoder->number_key_size)
         return FAIL(c->diag, INVALID,
@@ -347,7 +385,11 @@ static status delete_by_key(const struct call *c, struct str key, struct format_
     TRY(decode_key(c, key, &decoded));
     out->action = FORMAT_DELETE;
     out->row = decoded.json;
-    return type_of(c, &decoded, &out->type);
+    TRY(type_of(c, &decoded, &out->type));
+    if (decoded.has_column_names)
+        return OK;
+    TRY(map_row(c, false, &out->row));
+    return map_type(c, &out->type);
 }
 
 /* --- change events --- */
@@ -370,6 +412,10 @@ static status read_key_names(const struct call *c, struct str key, const struct 
                     "decoded; name the columns in \"key\" of the pipeline",
                     PIPELINE_KEY_MAX);
     }
+    TRY(map_row(c, true, &decoded.json));
+    if (json_size(decoded.json) == 0 || json_size(decoded.json) > PIPELINE_KEY_MAX)
+        return FAIL(c->diag, INVALID, "the flattened key does not have 1 to %d columns",
+                    PIPELINE_KEY_MAX);
     buf_byte(&text.out, '[');
     for (struct json_iter iter = json_iter(decoded.json); json_next(&iter, &name, &value);) {
         row_comma(&text);
@@ -406,6 +452,7 @@ static status apply_event(const struct call *c, struct str key, const struct dec
         return OK;
     }
     TRY(type_of_member(c, event, change.op == 'd' ? "before" : "after", &out->type));
+    TRY(map_type(c, &out->type));
     if (named_key == NULL && key.data != NULL)
         TRY(read_key_names(c, key, &out->key));
     if (named_key == NULL && key.data == NULL && (change.op == 'u' || change.op == 'd'))
@@ -417,12 +464,16 @@ static status apply_event(const struct call *c, struct str key, const struct dec
     if (change.op == 'd') {
         out->action = FORMAT_DELETE;
         out->row = change.before;
-        return OK;
+        return map_row(c, false, &out->row);
     }
+    TRY(debezium_row(&change, &text, c->arena, &change.after));
+    TRY(map_row(c, false, &change.before));
+    TRY(map_row(c, false, &change.after));
     TRY(debezium_check_key(&change, named_key != NULL ? named_key : out->key, c->diag));
     if (c->decoder->definition->route_by.size > 0)
         TRY(debezium_check_route(&change, c->decoder->definition->route_by, c->diag));
-    return debezium_row(&change, &text, c->arena, &out->row);
+    out->row = change.after;
+    return OK;
 }
 
 /* --- a message --- */
@@ -439,12 +490,14 @@ static status decode(const struct call *c, struct str key, struct str value,
     if (LIKELY(json_is(decoded.json, JSON_OBJECT))) {
         if (definition->format == PIPELINE_DEBEZIUM)
             return apply_event(c, key, &decoded, out);
+        TRY(map_row(c, false, &decoded.json));
         if (definition->key != NULL)
             watch_key(c->decoder, key, decoded.json);
         out->has_name_of_debezium =
             decoded.shape != NULL && debezium_names_row(decoded.shape->name);
         out->row = decoded.json;
-        return type_of(c, &decoded, &out->type);
+        TRY(type_of(c, &decoded, &out->type));
+        return map_type(c, &out->type);
     }
     if (!json_is_null(decoded.json))
         return FAIL(c->diag, INVALID, "the message is a JSON %s, not an object",

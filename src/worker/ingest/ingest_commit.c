@@ -135,15 +135,15 @@ static status settle_schema(struct attempt *a, struct change *change)
 }
 
 /* Iceberg's identifier fields are required columns, so a key with another one leaves none. */
-static void write_identifiers(const struct schema *schema, const struct json *key,
+static void write_identifiers(const struct field_names *names, const struct json *key,
                               struct json_writer *w)
 {
     int32_t ids[PIPELINE_KEY_MAX];
     size_t count = 0;
     struct str name;
     for (; count < COUNTOF(ids) && json_as_str(json_at(key, count), &name); count++) {
-        const struct schema_field *field = schema_field_by_name(schema, name);
-        if (field == NULL || !field->required || !field->is_primitive ||
+        const struct schema_field *field = field_names_column(names, name);
+        if (field == NULL || field->parent_id != -1 || !field->required || !field->is_primitive ||
             field->type == SCHEMA_FLOAT || field->type == SCHEMA_DOUBLE)
             return;
         ids[count] = field->id;
@@ -162,7 +162,9 @@ static status settle_identifiers(struct attempt *a, struct change *change)
     static const char *const replaced[] = {"identifier-field-ids", "schema-id", NULL};
     const struct ingest_sink *sink = change->sink;
     const struct table *now = change->head.metadata;
-    const struct json *names, *schema;
+    const struct json *schema;
+    struct field_names names;
+    bool is_same;
     struct json_writer w;
     struct buf text;
     bool grows = change->schema.size > 0;
@@ -170,14 +172,17 @@ static status settle_identifiers(struct attempt *a, struct change *change)
         (!grows && (schema_id(sink->table.metadata->schema) != schema_id(now->schema) ||
                     sink->table.metadata->last_column_id != now->last_column_id)))
         return OK;
-    TRY(ingest__identifiers(now, a->arena, a->diag, &names));
-    if (json_size(names) == 0 || pipeline_is_same_key(names, sink->told_key))
+    if (json_size(json_get(now->schema_json, "identifier-field-ids")) == 0)
         return OK;
+    TRY(ingest__means_identifiers(now, sink->told_key, a->arena, a->diag, &is_same));
+    if (is_same)
+        return OK;
+    TRY(table_field_names(now, now->schema, a->arena, a->diag, &names));
     buf_init(&text, a->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
     (void)jw_members(&w, now->schema_json, replaced);
-    write_identifiers(now->schema, sink->told_key, &w);
+    write_identifiers(&names, sink->told_key, &w);
     jw_put_i64(&w, "schema-id", grows ? schema_id(now->schema) : now->highest_schema_id + 1);
     jw_end(&w);
     TRY(buf_finish(&text, "a schema", a->diag));
@@ -463,6 +468,8 @@ status ingest__commit(struct ingest *ingest, struct diag *diag)
     for (size_t i = 0; i < ingest->sink_count; i++) {
         ingest__settle_tombstones(ingest->sinks[i]);
         ingest__check_suspects(ingest, ingest->sinks[i]);
+        if (ingest->sinks[i]->batch != NULL)
+            ingest__tell_left_out(ingest, ingest->sinks[i]);
     }
     TRY(ingest__check_keys(ingest, diag));
     TRY(ingest__missing_settle(ingest, diag));

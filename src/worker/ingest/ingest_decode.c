@@ -44,7 +44,7 @@ status ingest__source_of(const struct ingest *ingest, const struct ingest_messag
                          struct str *out)
 {
     struct str field = ingest->definition.route_by, table = ingest->definition.table;
-    const struct json *value = json_get_str(row, field);
+    const struct json *value = field.size == 0 ? NULL : field_names_value(row, field);
     int64_t number;
     if (field.size == 0) {
         struct str mark = STR(PIPELINE_TOPIC_MARK);
@@ -71,11 +71,11 @@ status ingest__source_of(const struct ingest *ingest, const struct ingest_messag
 /* False: the column has no value. 1 and "1" are the same, as they are in a column. */
 static bool write_value(const struct rows_input *input, struct str name, struct buf *out)
 {
-    const struct json *value = json_get_str(input->row, name);
+    const struct json *value = field_names_value(input->row, name);
     struct str text;
     for (size_t i = 0; i < input->extra_count; i++) {
         const struct rows_extra *extra = &input->extras[i];
-        if (!str_eq(extra->name, name))
+        if (!field_names_alike(extra->name, name))
             continue;
         if (!extra->is_null)
             lake_value_key(extra->type, &extra->value, out);

@@ -39,6 +39,7 @@ struct ingest_partition {
     struct ingest_topic *topic;
     int32_t number;
     bool is_known;   /* to the catalog */
+    bool is_new;     /* it is known, but starts again as a partition that is not */
     bool is_own;     /* of this task */
     bool is_started; /* its messages are being fetched */
     bool has_leader;
@@ -155,6 +156,7 @@ struct ingest_sink {
     struct ingest_tombstones tombstones;
     struct ingest_shared shared;
     struct upsert *upsert;
+    uint64_t told_left_out; /* a bit for the hash of each such field that the log has named */
     uint32_t text_misses, text_pause; /* of rows_add_text: in a row, and messages to leave out */
     struct str uuid;                  /* of the table that `upsert` belongs to */
 
@@ -477,6 +479,9 @@ status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
 /* The names of the table's identifier fields. */
 status ingest__identifiers(const struct table *table, struct arena *arena, struct diag *diag,
                            const struct json **out);
+/* Whether the names of `key` mean exactly these fields. */
+status ingest__means_identifiers(const struct table *table, const struct json *key,
+                                 struct arena *arena, struct diag *diag, bool *out);
 
 /* --- ingest_missing.c: only for pipelines with keys --- */
 
@@ -663,6 +668,8 @@ status ingest__find_rows(struct ingest *ingest, struct ingest_sink *sink,
 /* Also begins the batch. Another task may have been first. */
 status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, struct str request,
                             struct diag *diag);
+/* Logs the fields of the batch whose columns were dropped, unless the log has named them. */
+void ingest__tell_left_out(struct ingest *ingest, struct ingest_sink *sink);
 /* Sets is_full if a file is large enough, or the memory is used up. */
 void ingest__weigh(struct ingest *ingest);
 /* Frees all that is kept until a commit; with `closes` the sinks, too. */

@@ -334,7 +334,7 @@ static bool add_text(struct ingest *ingest, const struct ingest_message *message
     struct ingest_extras *extras = &ingest->extras;
     if (sink == NULL || sink->batch == NULL || sink->key != NULL || message->label.has_schema ||
         message->value.data == NULL || ingest->definition.format != PIPELINE_JSON ||
-        ingest__needs_headers(ingest, message))
+        ingest->definition.rule_count > 0 || ingest__needs_headers(ingest, message))
         return false;
     if (sink->text_pause > 0) {
         sink->text_pause--;

@@ -252,6 +252,7 @@ static status take_own(struct ingest *ingest, const struct json *item, struct di
     TRY(read_position(ingest, item, diag, &next));
     TRY(ingest__partition(ingest, topic, number, diag, &partition));
     partition->is_own = partition->is_known = true;
+    partition->is_new = json_bool_or(item, "is-new", false);
     (void)json_as_u64(json_get(item, "caught-up-ms"), &partition->caught_up_ms);
     if (partition->is_started && source_compare(&next, &partition->committed) != 0)
         return ingest__start_over(ingest, "the catalog has other offsets", diag);

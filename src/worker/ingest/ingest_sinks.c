@@ -167,6 +167,7 @@ struct rows_options ingest__rows_options(const struct ingest *ingest,
 {
     return (struct rows_options){.metadata = sink->table.metadata,
                                  .evolves = ingest->definition.evolves || sink->is_rejected,
+                                 .matches_names = !sink->is_rejected,
                                  .key = sink->key,
                                  .file_bytes = ingest->definition.file_bytes * 5 / 4,
                                  .tells_places = sink->key != NULL || sink->upsert != NULL,
@@ -228,6 +229,24 @@ status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, str
     return sink->is_missing ? FAIL(diag, UNAVAILABLE, "%.*s is no table, and cannot be made",
                                    STR_ARG(sink->name))
                             : OK;
+}
+
+void ingest__tell_left_out(struct ingest *ingest, struct ingest_sink *sink)
+{
+    uint64_t print = 0;
+    struct buf names;
+    struct str name;
+    buf_init(&names, &sink->arena, SIZE_MAX);
+    for (size_t at = 0; rows_next_left_out(sink->batch, &at, &sink->arena, &name);) {
+        print |= UINT64_C(1) << hash128(name, 0).low % 64;
+        pipelines_names_add(&names, name);
+    }
+    if ((print & ~sink->told_left_out) != 0)
+        worker_task_log(ingest->task, LOG_WARN,
+                        "these fields are not stored, because their columns were dropped from the "
+                        "table %.*s: %.*s. To store a field again, add a column with its name",
+                        STR_ARG(sink->name), STR_ARG(buf_view(&names)));
+    sink->told_left_out |= print;
 }
 
 /* --- the rejected table --- */

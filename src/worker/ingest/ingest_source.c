@@ -71,11 +71,12 @@ status ingest__partition(struct ingest *ingest, struct str name, int64_t number,
 static struct source_place place_of(const struct ingest_partition *partition,
                                     struct source_position position)
 {
-    return (struct source_place){
-        partition->topic->name,
-        partition->number,
-        position,
-        {partition->committed, partition->position, partition->caught_up_ms, !partition->is_known}};
+    return (struct source_place){partition->topic->name,
+                                 partition->number,
+                                 position,
+                                 {partition->committed, partition->position,
+                                  partition->caught_up_ms,
+                                  !partition->is_known || partition->is_new}};
 }
 
 static void forget_ends(struct ingest_partition *partition)

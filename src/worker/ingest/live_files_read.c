@@ -289,7 +289,8 @@ static status read_group(struct group *group, const char *folder, struct arena *
     if (read->deleted == NULL)
         TRY(read_deleted(group, arena, diag));
     TRY(parallel_run(rows->task->requests, group->count, fetch_input, group, diag));
-    struct engine_read local = {.columns = read->columns,
+    struct engine_read local = {.schema = rows->table->metadata->schema,
+                                .columns = read->columns,
                                 .column_count = read->column_count,
                                 .inputs = group->inputs,
                                 .input_count = group->count,

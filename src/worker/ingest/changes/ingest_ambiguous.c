@@ -116,7 +116,10 @@ static status watch_delete(struct ingest_sink *sink, const struct json *before, 
     bool tells_more = false;
     struct str name;
     for (struct json_iter iter = json_iter(before); json_next(&iter, &name, &value);) {
-        bool is_key = json_has_text(sink->key, name);
+        bool is_key = false;
+        struct str part;
+        for (size_t i = 0; json_as_str(json_at(sink->key, i), &part); i++)
+            is_key |= field_names_value(before, part) == value;
         zeros += is_key && is_zero(value);
         tells_more |= !is_key && !is_zero(value);
     }

@@ -194,8 +194,9 @@ static status refuse(const struct ingest_recent *recent, struct str name, struct
 }
 
 /* A large value is never null: so a null in the earlier row is not the value. */
-static status merge(struct ingest *ingest, const struct ingest_recent *recent,
-                    struct ingest_decoded *row, struct diag *diag)
+static status merge(struct ingest *ingest, const struct ingest_sink *sink,
+                    const struct ingest_recent *recent, struct ingest_decoded *row,
+                    struct diag *diag)
 {
     const struct json *before = NULL, *value;
     struct json_writer w;
@@ -208,6 +209,8 @@ static status merge(struct ingest *ingest, const struct ingest_recent *recent,
     jw_object(&w);
     for (struct json_iter iter = json_iter(row->input.row); json_next(&iter, &name, &value);) {
         if (debezium_is_placeholder(value)) {
+            if (rows_column_of(sink->batch, name) == ROWS_DROPPED)
+                continue;
             value = json_get_str(before, name);
             if (json_is_null(value) || debezium_is_placeholder(value))
                 return refuse(recent, name, diag);
@@ -234,7 +237,7 @@ status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
     if (row->id.is_row)
         TRY(ingest__carry_recent(ingest, message, &row->id, diag, &recent));
     if (recent == NULL || recent->state != INGEST_UNKNOWN)
-        return merge(ingest, recent, row, diag);
+        return merge(ingest, sink, recent, row, diag);
     *out_is_held = true;
     TRY(begin_hold(ingest, sink, row->input.row, key, recent, diag));
     return ingest__carry_hold(ingest, message, diag);
@@ -252,6 +255,7 @@ struct reading {
     struct ingest_sink *sink;
     struct arena *arena;
     const struct schema_field *columns[ENGINE_READ_COLUMNS_MAX];
+    struct str sent_names[ENGINE_READ_COLUMNS_MAX]; /* of these columns, as the rows have them */
     size_t column_count;
     struct place *places; /* sorted */
     size_t place_count;
@@ -272,17 +276,19 @@ static bool can_read(const struct schema *schema, const struct schema_field *fie
     return true;
 }
 
-static void choose_columns(struct reading *r, const struct schema *schema,
+static void choose_columns(struct reading *r, const struct field_names *names,
                            const struct ingest_hold *hold)
 {
     for (size_t i = 0; i < hold->lacked_count && r->column_count < COUNTOF(r->columns); i++) {
-        const struct schema_field *field = schema_field_by_name(schema, hold->lacked[i]);
+        const struct schema_field *field = field_names_column(names, hold->lacked[i]);
         size_t at = 0;
         while (at < r->column_count && r->columns[at] != field)
             at++;
-        if (at == r->column_count && field != NULL && field->parent_id == -1 &&
-            can_read(schema, field))
-            r->columns[r->column_count++] = field;
+        if (at < r->column_count || field == NULL || field->parent_id != -1 ||
+            !can_read(names->current, field))
+            continue;
+        r->sent_names[at] = hold->lacked[i];
+        r->columns[r->column_count++] = field;
     }
 }
 
@@ -325,7 +331,7 @@ static status take_row(void *context, const struct engine_row *row, struct diag 
         if (row->cells[i].is_null)
             continue;
         buf_str(&text, text.size > 1 ? STR(",") : STR(""));
-        json_write_string(&text, r->columns[i]->name);
+        json_write_string(&text, r->sent_names[i]);
         buf_byte(&text, ':');
         write_cell(r->columns[i], &row->cells[i].value, &text);
     }
@@ -376,6 +382,7 @@ static status read_table(struct reading *r, struct remote_table *table, struct d
     size_t all = BUF_COUNT(r->ingest->carry.holds, struct ingest_hold *), count = 0;
     struct upsert_wanted *wanted = ARENA_ARRAY(r->arena, struct upsert_wanted, all);
     struct table_list list;
+    struct field_names names;
     if (wanted == NULL || (r->places = ARENA_ARRAY(r->arena, struct place, all)) == NULL)
         return ingest__no_memory(diag);
     for (size_t i = 0; i < all; i++)
@@ -386,12 +393,13 @@ static status read_table(struct reading *r, struct remote_table *table, struct d
     if (count == 0 || r->sink->empties)
         return OK;
     TRY(ingest__find_rows(r->ingest, r->sink, wanted, count, r->arena, diag, table, &list));
+    TRY(table_field_names(table->metadata, list.schema, r->arena, diag, &names));
     for (size_t i = 0; i < count; i++) {
         struct ingest_hold *hold = r->places[i].hold;
         if (wanted[i].file == NULL)
             continue;
         r->places[r->place_count++] = (struct place){wanted[i].file, wanted[i].position, hold};
-        choose_columns(r, list.schema, hold);
+        choose_columns(r, &names, hold);
     }
     return r->column_count == 0 ? OK : read_places(r, diag);
 }

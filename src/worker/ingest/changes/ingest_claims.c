@@ -154,6 +154,28 @@ status ingest__identifiers(const struct table *table, struct arena *arena, struc
     return json_parse_document(arena, buf_view(&text), diag, out);
 }
 
+status ingest__means_identifiers(const struct table *table, const struct json *key,
+                                 struct arena *arena, struct diag *diag, bool *out)
+{
+    const struct json *ids = json_get(table->schema_json, "identifier-field-ids");
+    struct field_names names;
+    struct str name;
+    size_t found = 0;
+    TRY(table_field_names(table, table->schema, arena, diag, &names));
+    for (size_t i = 0; i < json_size(ids); i++) {
+        int32_t id = -1;
+        bool is_named = false;
+        (void)json_as_i32(json_at(ids, i), &id);
+        for (size_t k = 0; json_as_str(json_at(key, k), &name) && !is_named; k++) {
+            const struct schema_field *column = field_names_column(&names, name);
+            is_named = column != NULL && column->id == id;
+        }
+        found += is_named;
+    }
+    *out = found == json_size(ids) && found == json_size(key);
+    return OK;
+}
+
 /* The catalog's key of the table; else its identifier fields; else the first event's key. */
 static status learn_key(struct ingest *ingest, struct ingest_sink *sink, const struct json *told,
                         struct diag *diag)
@@ -162,14 +184,18 @@ static status learn_key(struct ingest *ingest, struct ingest_sink *sink, const s
     const struct json *key = claim != NULL ? claim->key : NULL;
     if (key == NULL && told != NULL) {
         struct remote_table table = {.store = NULL};
+        bool is_same = false;
         status result = ingest__load(ingest, sink, &ingest->scrap, diag, &table);
+        if (is_ok(result))
+            result =
+                ingest__means_identifiers(table.metadata, told, &ingest->scrap, diag, &is_same);
         if (is_ok(result))
             result = ingest__identifiers(table.metadata, &ingest->scrap, diag, &key);
         remote_table_close(&table);
         if (result.code != STATUS_NO_SUCH_TABLE)
             TRY(ingest__not_the_message(result));
         diag_reset(diag);
-        key = json_size(key) == 0 || pipeline_is_same_key(key, told) ? told : key;
+        key = json_size(key) == 0 || is_same ? told : key;
     }
     TRY(copy_key(key, &sink->names, diag, &sink->told_key));
     sink->key = json_size(sink->told_key) > 0 ? sink->told_key : NULL;

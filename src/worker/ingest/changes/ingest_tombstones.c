@@ -56,7 +56,7 @@ static bool is_plainly_equal(const struct ingest *ingest, struct str sent, const
         json_size(ingest->definition.key) != 1 ||
         !json_as_str(json_at(ingest->definition.key, 0), &name))
         return false;
-    const struct json *value = json_get_str(row, name);
+    const struct json *value = field_names_value(row, name);
     if (json_as_str(value, &text))
         return str_eq(text, sent) && sent.data[0] != '{' && sent.data[0] != '"';
     return json_as_i64(value, &number) && str_to_i64(sent, &sent_number) && number == sent_number;

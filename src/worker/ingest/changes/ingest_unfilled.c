@@ -84,8 +84,10 @@ static void know(struct ingest_columns *columns, struct str name)
 }
 
 /* Before the first event, the table stands for the one before it. */
-static void know_table(struct ingest_sink *sink)
+static void know_table(struct ingest_sink *sink, const struct json *row)
 {
+    const struct json *value;
+    struct str name;
     if (sink->is_missing || sink->empties || sink->table.metadata->current == NULL)
         return;
     const struct schema *schema = sink->table.metadata->schema;
@@ -94,6 +96,9 @@ static void know_table(struct ingest_sink *sink)
         if (field->parent_id == -1)
             know(&sink->columns, field->name);
     }
+    for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);)
+        if (rows_column_of(sink->batch, name) != ROWS_UNKNOWN)
+            know(&sink->columns, name);
     sink->columns.has_rows = true;
 }
 
@@ -211,7 +216,7 @@ status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
 {
     struct ingest_columns *columns = &sink->columns;
     if (columns->last_print == 0)
-        know_table(sink);
+        know_table(sink, record->row);
     watch_names(columns, record);
     if (record->type != NULL && record->type != columns->type &&
         ingest__has_one_topic(ingest, sink))

@@ -153,6 +153,16 @@ static void write_table(struct preview *p, struct ingest_sink *sink, uint64_t ro
         jw_value(w, sink->table.metadata->schema_json);
     jw_put_u64(w, "rows", rows);
     jw_put_u64(w, "deletes", deletes);
+    jw_put_array(w, "left-out");
+    struct str name;
+    for (size_t at = 0; rows_next_left_out(sink->batch, &at, &sink->arena, &name);)
+        jw_str(w, name);
+    jw_end(w);
+    const struct json *identifiers;
+    if (sink->key == NULL && !ingest__reads_events(p->ingest) &&
+        is_ok(ingest__identifiers(sink->table.metadata, &sink->arena, NULL, &identifiers)) &&
+        json_size(identifiers) > 0)
+        jw_put_value(w, "offered-key", identifiers);
     write_rows(p, sink);
     jw_end(w);
 }

@@ -176,13 +176,16 @@ static status find_columns(struct follow *follow, uint64_t *out_print)
 {
     struct json_iter iter = json_iter(follow->files->key);
     const struct json *item;
+    struct field_names names;
     *out_print = 0;
+    TRY(table_field_names(follow->table->metadata, follow->list->schema, follow->arena,
+                          follow->diag, &names));
     while (json_next(&iter, NULL, &item)) {
         struct str name;
         if (!json_as_str(item, &name) || follow->column_count == PIPELINE_KEY_MAX)
             return FAIL(follow->diag, INVALID, "a key is a list of at most %d names of columns",
                         PIPELINE_KEY_MAX);
-        const struct schema_field *field = schema_field_by_name(follow->list->schema, name);
+        const struct schema_field *field = field_names_column(&names, name);
         if (field == NULL) {
             *out_print = follow->column_count = 0;
             return OK;
