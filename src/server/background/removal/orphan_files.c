@@ -25,6 +25,8 @@
  *     the others. So a file that a slow writer commits meanwhile stays.
  * O11 The table's filter of deleted orphans has a file before that file is deleted. The filter is
  *     saved once, so an orphan that was not counted stays for the next search.
+ * O12 A follow-up may find too many orphans, since the files of an expiry look like orphans until
+ *     they are deleted. It then deletes those that are due, and condemns no others.
  */
 #include "server/background/removal/orphan_files.h"
 
@@ -49,6 +51,7 @@ enum {
 struct search {
     const struct orphan_job *job;
     const struct orphan_rules *rules;
+    bool condemns_none; /* O12 */
     struct referenced_files referenced;
     struct catalog_drop_job table;
     struct delete_batch batch;
@@ -123,7 +126,7 @@ static status save_going(struct delete_batch *batch)
 static status take_orphan(struct search *search, struct str location)
 {
     if (!is_due(search, location))
-        return delete_batch_add(&search->condemned, location);
+        return search->condemns_none ? OK : delete_batch_add(&search->condemned, location);
     bool is_counted = search->going.count > 0 && deleted_orphans_may_have(&search->going, location);
     return is_counted ? delete_batch_add(&search->batch, location) : OK;
 }
@@ -298,10 +301,13 @@ uint64_t orphan_share_needed(const struct orphan_report *report, const struct or
     return report->orphans * 100 / u64_max(report->listed, 1) + 1;
 }
 
-static status check_share(const struct search *search)
+static status check_share(struct search *search)
 {
     const struct orphan_report *report = &search->report;
     if (search->rules->dry_run || orphan_share_needed(report, search->rules) == 0)
+        return OK;
+    search->condemns_none = search->rules->is_follow_up && search->rules->grace_ms > 0;
+    if (search->condemns_none)
         return OK;
     return FAIL(search->diag, ILLEGAL_ARGUMENT,
                 "Nothing was removed: %" PRIu64 " of %" PRIu64

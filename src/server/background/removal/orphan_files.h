@@ -13,6 +13,7 @@ struct orphan_rules {
     /* An orphan is first condemned. A search after this time deletes it. 0: it goes at once. */
     uint64_t grace_ms;
     bool keeps_metadata; /* no metadata file is an orphan */
+    bool is_follow_up;   /* of the search that has condemned files */
     bool dry_run;
 };
 enum { ORPHAN_EXAMPLES = 20 };
