@@ -43,7 +43,25 @@ struct cli {
     bool color_err;
     bool is_interactive; /* in and err are terminals: questions may be asked */
     bool dry_run;
+    bool is_captured;    /* another command reads its output, and does not wait for a worker */
+    bool is_interrupted; /* a signal has ended its wait for a task */
 };
+
+/* What a command has printed, when another command has run it. */
+struct json;
+struct cli_trial {
+    int exit_code;
+    const struct json *result; /* NULL: it has printed no JSON */
+    struct str problem;        /* of a failure */
+    bool is_interrupted;
+};
+#define CLI_NO_WORKER "no worker has taken the task"
+/* Runs a function with these arguments, and with -o json. */
+struct cli_trial cli_capture(const struct cli *cli, const struct args *args,
+                             int (*run)(struct cli *cli));
+/* Runs the dry run of the command with these words, such as ["table", "expire", "shop.orders"],
+ * against the same server. */
+struct cli_trial cli_try(const struct cli *cli, const struct json *words);
 
 /* Runs the whole program. `argv` is borrowed for the life of the process. A program with a single
  * command gives its function as `run`; NULL: the arguments name the command. */

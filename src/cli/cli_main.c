@@ -6,12 +6,14 @@
 #include "cli/args.h"
 #include "cli/help.h"
 #include "cli/print.h"
+#include "cli/signals.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 static const size_t ARENA_BUDGET = (size_t)8 << 30; /* a listing or a table's metadata */
+enum { CAPTURED_BYTES_MAX = 256 << 10 };
 
 static bool wants_color(const struct args *args, FILE *file)
 {
@@ -59,6 +61,91 @@ static int run_command(struct cli *cli)
     ASSERT(count == COUNTOF(functions));
     return functions[cli->args->command - table](cli);
 }
+
+/* --- one command within another --- */
+
+/* The last error that print_problem has written, with its cause. */
+static struct str problem_of(struct arena *arena, struct str printed)
+{
+    struct str what = STR(""), cause = STR(""), line;
+    while (printed.size > 0 && str_split(&printed, '\n', &line)) {
+        line = str_trim(line);
+        if (str_starts(line, STR("error: "))) {
+            what = str_from_pos(line, strlen("error: "));
+            cause = STR("");
+        } else if (str_starts(line, STR("cause: "))) {
+            cause = str_from_pos(line, strlen("cause: "));
+        }
+    }
+    return arena_printf(arena, "%.*s%s%.*s", STR_ARG(what), cause.size > 0 ? ": " : "",
+                        STR_ARG(cause));
+}
+
+struct cli_trial cli_capture(const struct cli *cli, const struct args *args,
+                             int (*run)(struct cli *cli))
+{
+    struct cli_trial trial = {CLI_FAILURE, .problem = STR("memory is exhausted")};
+    struct cli inner = *cli;
+    char *out = arena_zalloc(cli->arena, CAPTURED_BYTES_MAX + 1);
+    char *err = arena_zalloc(cli->arena, CAPTURED_BYTES_MAX + 1);
+    if (out == NULL || err == NULL)
+        return trial;
+    inner.args = args;
+    inner.format = CLI_JSON;
+    inner.dry_run = inner.is_captured = true;
+    inner.color_out = inner.color_err = inner.is_interactive = false;
+    inner.out = fmemopen(out, CAPTURED_BYTES_MAX, "w");
+    inner.err = fmemopen(err, CAPTURED_BYTES_MAX, "w");
+    if (inner.out != NULL && inner.err != NULL)
+        trial.exit_code = run(&inner);
+    signals_give_back();
+    trial.is_interrupted = inner.is_interrupted;
+    if (inner.out != NULL && fclose(inner.out) == 0 && trial.exit_code == CLI_OK)
+        (void)json_parse_document(cli->arena, str_from(out), NULL, &trial.result);
+    if (inner.err != NULL && fclose(inner.err) == 0)
+        trial.problem = problem_of(cli->arena, str_from(err));
+    return trial;
+}
+
+/* The words come from a server. So only these commands run, whose dry runs change nothing, and only
+ * with these flags. */
+static bool may_try(const struct args *args)
+{
+    static const char *const subs[] = {"expire", "orphans", "drop-ref", "drop", "tier"};
+    static const char *const flags[] = {"warehouse", "purge", "to", "reads-a-month"};
+    size_t known = 0;
+    for (size_t i = 0; i < COUNTOF(flags); i++)
+        known += args_has(args, flags[i]);
+    for (size_t i = 0; i < COUNTOF(subs) && args->command != NULL; i++)
+        if (strcmp(args->command->verb, "table") == 0 && strcmp(args->command->sub, subs[i]) == 0)
+            return known == args->flag_count;
+    return false;
+}
+
+struct cli_trial cli_try(const struct cli *cli, const struct json *words)
+{
+    struct args *args = ARENA_NEW(cli->arena, struct args);
+    char **argv = ARENA_ARRAY(cli->arena, char *, json_size(words) + 2);
+    struct cli_trial unknown = {CLI_UNAVAILABLE,
+                                .problem = STR("this program cannot try its command")};
+    struct diag diag = {.count = 0};
+    struct str word = STR("tarn");
+    int argc = 0;
+    if (args == NULL || argv == NULL || json_size(words) >= ARGS_MAX / 2)
+        return unknown;
+    do {
+        if ((argv[argc] = (char *)(uintptr_t)arena_copy(cli->arena, word).data) == NULL)
+            return unknown;
+    } while (json_as_str(json_at(words, (size_t)argc++), &word));
+    if (!is_ok(args_parse(argc, argv, args, &diag)) || !may_try(args))
+        return unknown;
+    for (size_t i = 0; i < cli->args->flag_count && args->flag_count < ARGS_MAX; i++)
+        if (!args_has(args, cli->args->flags[i].flag->name))
+            args->flags[args->flag_count++] = cli->args->flags[i];
+    return cli_capture(cli, args, run_command);
+}
+
+/* --- the program --- */
 
 static int dispatch(struct cli *cli, struct args *args, int argc, char **argv,
                     int (*run)(struct cli *cli))

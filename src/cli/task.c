@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 /* After this time a node that starts its own worker has done so. */
+enum { CAPTURED_WAITS_MS = 10000 };
 enum { STUCK_AFTER_MS = 5000 };
 
 /* Writes one line again and again; nothing if no terminal shows it. */
@@ -128,12 +129,20 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
         struct str state = exit_code == CLI_OK ? json_text(out->json, "state") : STR("done");
         if (str_is(state, "done") || str_is(state, "parked") || str_is(state, "cancelled"))
             break;
+        if (cli->is_captured && str_is(state, "ready") && waited_ms >= CAPTURED_WAITS_MS &&
+            !str_is(json_text(out->json, "queue"), "catalog")) {
+            (void)client_call(&client, "POST", arena_printf(cli->arena, "/tasks/%s/cancel", task),
+                              STR("{}"), out);
+            exit_code = print_problem(cli, CLI_UNAVAILABLE, CLI_NO_WORKER, NULL, NULL);
+            break;
+        }
         if (!told && waited_ms >= STUCK_AFTER_MS) {
             tell_if_stuck(&client, task, out->json);
             told = true;
         }
         told_of_parts = told_of_parts || tell_if_parts_stuck(cli, task, out->json);
         if (is_own && signals_wait((uint32_t)pause_ms)) {
+            cli->is_interrupted = true;
             exit_code = give_up(&client, task);
             break;
         }
@@ -156,8 +165,15 @@ int task_outcome(struct cli *cli, const struct reply *reply)
     struct str state = json_text(reply->json, "state");
     if (str_is(state, "done"))
         return CLI_OK;
-    struct str fix = arena_printf(cli->arena, "`tarn job retry %s` gives it all its attempts again",
-                                  id_of(cli, reply));
+    /* A task that is parked at once was refused, and the same input would be refused again. */
+    struct str fix =
+        json_u64_or(reply->json, "attempt", 0) > 1
+            ? arena_printf(cli->arena, "`tarn job retry %s` gives it all its attempts again",
+                           id_of(cli, reply))
+            : arena_printf(
+                  cli->arena,
+                  "remove the cause, and then run the command again or `tarn job retry %s`",
+                  id_of(cli, reply));
     return print_problem(cli, CLI_FAILURE,
                          arena_printf(cli->arena, "the task is %.*s", STR_ARG(state)).data,
                          arena_copy(cli->arena, json_text(reply->json, "error")).data,

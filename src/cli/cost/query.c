@@ -7,6 +7,9 @@
 #include "base/percent.h"
 #include "cli/args.h"
 
+#include <inttypes.h>
+#include <stdarg.h>
+
 void cost_parameter(struct buf *path, const char *key, const char *value)
 {
     if (value == NULL)
@@ -37,6 +40,35 @@ struct str cost_money(struct cli *cli, const struct json *object, const char *ke
     double money = 0;
     (void)json_as_double(json_get(object, key), &money);
     return arena_printf(cli->arena, "%s", words_of_money(money).text);
+}
+
+void cost_say(struct cli *cli, const char *format, ...)
+{
+    char line[1024];
+    va_list values;
+    va_start(values, format);
+    (void)vsnprintf(line, sizeof(line), format, values);
+    va_end(values);
+    print_safe(cli->out, str_from(line));
+    fputc('\n', cli->out);
+}
+
+void cost_print_saved(struct cli *cli, const struct json *report)
+{
+    const struct json *total = json_get(report, "total");
+    if (json_u64_or(total, "deleted-bytes", 0) + json_u64_or(total, "moved-bytes", 0) > 0)
+        cost_say(
+            cli,
+            "Saved since %.*s: %s were deleted and %s moved to colder classes, which saves %s %.*s "
+            "a month.",
+            STR_ARG(json_text(report, "from")), cost_bytes(cli, total, "deleted-bytes").data,
+            cost_bytes(cli, total, "moved-bytes").data,
+            cost_money(cli, total, "saved-a-month").data, STR_ARG(json_text(report, "currency")));
+    if (json_u64_or(total, "tables-not-measured", 0) > 0)
+        cost_say(cli,
+                 "Not measured yet: %" PRIu64 " of %" PRIu64
+                 " tables. `tarn cost measure` does it now.",
+                 json_u64_or(total, "tables-not-measured", 0), json_u64_or(total, "tables", 0));
 }
 
 void cost_print_freed(struct cli *cli, const struct json *result, const char *bytes_key)

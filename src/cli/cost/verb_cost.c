@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_cost.c - tarn cost report, advise, measure and prices.
+ * verb_cost.c - tarn cost report, measure and prices.
  */
 #include "cli/args.h"
 #include "cli/cost/query.h"
 #include "cli/import/import.h"
-#include "cli/settings.h"
 #include "cli/task.h"
 #include "state/usage/prices.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 
 static const char *table_of(const struct cli *cli)
 {
@@ -21,17 +19,6 @@ static int ask(struct cli *cli, struct buf *path, struct reply *out)
 {
     cost_parameter(path, "pageSize", args_get(cli->args, "limit"));
     return client_manage(cli, "GET", buf_view(path), STR(""), out);
-}
-
-TN_PRINTF(2, 3) static void say(struct cli *cli, const char *format, ...)
-{
-    char line[1024];
-    va_list values;
-    va_start(values, format);
-    (void)vsnprintf(line, sizeof(line), format, values);
-    va_end(values);
-    print_safe(cli->out, str_from(line));
-    fputc('\n', cli->out);
 }
 
 /* --- report --- */
@@ -102,42 +89,26 @@ static int print_days(struct cli *cli, const struct json *report)
     return print_table_end(&table);
 }
 
-static void print_saved(struct cli *cli, const struct json *report)
-{
-    const struct json *total = json_get(report, "total");
-    if (json_u64_or(total, "deleted-bytes", 0) + json_u64_or(total, "moved-bytes", 0) > 0)
-        say(cli,
-            "Saved since %.*s: %s were deleted and %s moved to colder classes, which saves %s %.*s "
-            "a month.",
-            STR_ARG(json_text(report, "from")), cost_bytes(cli, total, "deleted-bytes").data,
-            cost_bytes(cli, total, "moved-bytes").data,
-            cost_money(cli, total, "saved-a-month").data, STR_ARG(json_text(report, "currency")));
-    if (json_u64_or(total, "tables-not-measured", 0) > 0)
-        say(cli,
-            "Not measured yet: %" PRIu64 " of %" PRIu64 " tables. `tarn cost measure` does it now.",
-            json_u64_or(total, "tables-not-measured", 0), json_u64_or(total, "tables", 0));
-}
-
 static void print_total(struct cli *cli, const struct json *report)
 {
     const struct json *total = json_get(report, "total");
     struct str currency = json_text(report, "currency");
     fputc('\n', cli->out);
-    say(cli, "From %.*s to %.*s: %s %.*s, at the prices of %.*s.",
-        STR_ARG(json_text(report, "from")), STR_ARG(json_text(report, "until")),
-        cost_money(cli, total, "cost").data, STR_ARG(currency),
-        STR_ARG(json_text(report, "prices-of")));
-    say(cli, "Storage %s (%.*s), work at least %s, reads at least %s, nodes about %s.",
-        cost_money(cli, total, "storage").data,
-        STR_ARG(json_text(json_get(total, "basis"), "storage")),
-        cost_money(cli, total, "work").data, cost_money(cli, total, "reads").data,
-        cost_money(cli, total, "nodes").data);
-    say(cli, "These bytes cost %s %.*s a month.", cost_money(cli, total, "storage-a-month").data,
-        STR_ARG(currency));
-    print_saved(cli, report);
+    cost_say(cli, "From %.*s to %.*s: %s %.*s, at the prices of %.*s.",
+             STR_ARG(json_text(report, "from")), STR_ARG(json_text(report, "until")),
+             cost_money(cli, total, "cost").data, STR_ARG(currency),
+             STR_ARG(json_text(report, "prices-of")));
+    cost_say(cli, "Storage %s (%.*s), work at least %s, reads at least %s, nodes about %s.",
+             cost_money(cli, total, "storage").data,
+             STR_ARG(json_text(json_get(total, "basis"), "storage")),
+             cost_money(cli, total, "work").data, cost_money(cli, total, "reads").data,
+             cost_money(cli, total, "nodes").data);
+    cost_say(cli, "These bytes cost %s %.*s a month.",
+             cost_money(cli, total, "storage-a-month").data, STR_ARG(currency));
+    cost_print_saved(cli, report);
     if (json_u64_or(report, "savings-count", 0) > 0)
-        say(cli, "`tarn cost advise` shows how to save %s %.*s a month.",
-            cost_money(cli, report, "savings-a-month").data, STR_ARG(currency));
+        cost_say(cli, "`tarn cost advise` shows how to save %s %.*s a month.",
+                 cost_money(cli, report, "savings-a-month").data, STR_ARG(currency));
 }
 
 int cli_cost_report(struct cli *cli)
@@ -161,48 +132,6 @@ int cli_cost_report(struct cli *cli)
     return exit_code;
 }
 
-/* --- advise --- */
-
-int cli_cost_advise(struct cli *cli)
-{
-    const char *unused = args_get(cli->args, "unused-for");
-    struct buf path = cost_path(cli, "/cost", table_of(cli), true);
-    const struct json *saving;
-    struct reply reply;
-    uint64_t ms = 0;
-    if (unused != NULL && !settings_duration_ms(unused, &ms))
-        return print_problem(cli, CLI_USAGE, "--unused-for takes a time", NULL, "for example 90d");
-    cost_parameter(&path, "by", "warehouse");
-    cost_parameter(&path, "unused-ms",
-                   unused == NULL ? NULL : arena_printf(cli->arena, "%" PRIu64, ms).data);
-    int exit_code = ask(cli, &path, &reply);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    const struct json *savings = json_get(reply.json, "savings");
-    struct str currency = json_text(reply.json, "currency");
-    if (cli->format != CLI_TABLE) {
-        print_json_value(cli, reply.json);
-        return CLI_OK;
-    }
-    for (struct json_iter iter = json_iter(savings); json_next(&iter, NULL, &saving);) {
-        say(cli, "%s %.*s a month, %s: %.*s/%.*s", cost_money(cli, saving, "saves-a-month").data,
-            STR_ARG(currency), cost_bytes(cli, saving, "bytes").data,
-            STR_ARG(json_text(saving, "warehouse")), STR_ARG(json_text(saving, "table")));
-        say(cli, "  why: %.*s", STR_ARG(json_text(saving, "why")));
-        fputs("  do:  ", cli->out);
-        print_safe(cli->out, json_text(saving, "command"));
-        fputs("\n\n", cli->out);
-    }
-    if (json_size(savings) == 0)
-        say(cli, "No saving is known.");
-    else
-        say(cli, "Shown: %zu of %" PRIu64 " savings. All of them save %s %.*s a month.",
-            json_size(savings), json_u64_or(reply.json, "savings-count", 0),
-            cost_money(cli, reply.json, "savings-a-month").data, STR_ARG(currency));
-    print_saved(cli, reply.json);
-    return CLI_OK;
-}
-
 /* --- measure --- */
 
 static status write_measure(struct cli *cli, struct json_writer *w, struct diag *diag)
@@ -222,9 +151,10 @@ int cli_cost_measure(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     if (cli->format == CLI_TABLE)
-        say(cli, "%s; tables: %" PRIu64 ", of these %" PRIu64 " listed and %" PRIu64 " followed",
-            cost_bytes(cli, made, "bytes").data, json_u64_or(made, "tables", 0),
-            json_u64_or(made, "listed", 0), json_u64_or(made, "followed", 0));
+        cost_say(cli,
+                 "%s; tables: %" PRIu64 ", of these %" PRIu64 " listed and %" PRIu64 " followed",
+                 cost_bytes(cli, made, "bytes").data, json_u64_or(made, "tables", 0),
+                 json_u64_or(made, "listed", 0), json_u64_or(made, "followed", 0));
     if (json_u64_or(made, "failed-warehouses", 0) > 0)
         return print_problem(cli, CLI_PARTIAL,
                              arena_printf(cli->arena,

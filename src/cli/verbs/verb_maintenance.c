@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_maintenance.c - maintenance of tables by tasks: tarn table expire, orphans,
+ * verb_maintenance.c - maintenance of tables by tasks: tarn table expire, orphans, tier,
  * rewrite-manifests, advise.
  */
 #include "base/timefmt.h"
@@ -171,6 +171,43 @@ int cli_table_orphans(struct cli *cli)
     if (json_u64_or(made, "needs-max-share", 0) > 0)
         (void)fprintf(cli->out, "so many files go only with --max-share %" PRIu64 "\n",
                       json_u64_or(made, "needs-max-share", 0));
+    return CLI_OK;
+}
+
+/* --- tier --- */
+
+static status write_tier(struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    const char *to = args_get(cli->args, "to");
+    if (to != NULL && strcmp(to, "warm") != 0 && strcmp(to, "cold") != 0)
+        return FAIL(diag, USAGE, "--to takes warm or cold, not '%s'", to);
+    if (to != NULL)
+        jw_put_cstr(w, "to", to);
+    if (args_has(cli->args, "reads-a-month"))
+        jw_put_cstr(w, "reads-a-month", args_get(cli->args, "reads-a-month"));
+    return OK;
+}
+
+int cli_table_tier(struct cli *cli)
+{
+    static const struct table_task tier = {"move-storage-class", write_tier};
+    const struct json *made = NULL, *moved;
+    struct str class_;
+    int exit_code = table_task_run(cli, &tier, &made);
+    if (exit_code != CLI_OK || cli->format != CLI_TABLE)
+        return exit_code;
+    if (json_get(made, "skipped") != NULL)
+        return print_problem(cli, CLI_USAGE, "the table has no property storage-tier.field", NULL,
+                             "give --to warm or --to cold to move all its files");
+    for (struct json_iter iter = json_iter(json_get(made, "moved"));
+         json_next(&iter, &class_, &moved);)
+        cost_say(cli, "%s %" PRIu64 " files, %s, to %.*s", cli->dry_run ? "would move" : "moved",
+                 json_u64_or(moved, "files", 0), cost_bytes(cli, moved, "bytes").data,
+                 STR_ARG(class_));
+    cost_say(cli,
+             "that saves %s %.*s a month; %" PRIu64 " files stay, because their move would not pay",
+             cost_money(cli, made, "saved-dollars-a-month").data,
+             STR_ARG(json_text(made, "currency")), json_u64_or(made, "files-that-do-not-pay", 0));
     return CLI_OK;
 }
 

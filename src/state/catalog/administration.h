@@ -135,6 +135,7 @@ struct catalog_expiry_rules {
     uint64_t keep;          /* at least so many snapshots of each branch stay */
     uint64_t ref_age_ms;    /* older branches and tags are removed, except main */
     enum catalog_below below;
+    const struct json *without_refs; /* names of refs that count as dropped; only for dry runs */
 };
 struct catalog_expired_ref {
     struct str name;

@@ -5,7 +5,8 @@
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "dry-run": true}
  *
- * tiers.h has the table's properties for this. A file never goes back to a warmer class, since
+ * "to" (warm or cold) moves all files. Without it, the properties in tiers.h choose them.
+ * A file never goes back to a warmer class, since
  * somebody may have chosen its class. Small files stay, and so do files that would be deleted
  * before the move has paid off, and those that are read too often for it. In a bucket that keeps
  * old versions, a moved file is paid for twice until the old version is gone.
@@ -48,6 +49,7 @@ struct mover {
     const char *reads_known; /* from where */
     int64_t now_ms;
     bool dry_run;
+    enum tier asked; /* for all files; TIER_HOT: their age decides */
     struct due batch[BATCH_FILES];
     size_t count;
     pthread_mutex_t lock; /* protects what follows */
@@ -170,11 +172,13 @@ static status judge(void *context, const struct data_entry *entry, struct diag *
 {
     struct mover *mover = context;
     const struct data_file *file = &entry->file;
-    enum tier tier = tiers_of(&mover->tiers, file, mover->now_ms);
+    enum tier tier =
+        mover->asked != TIER_HOT ? mover->asked : tiers_of(&mover->tiers, file, mover->now_ms);
     if (entry->status_of == MANIFEST_DELETED || tier == TIER_HOT)
         return OK;
-    bool has_times = false;
-    TRY(age_check(&mover->tiers.age, file, diag, &has_times));
+    bool has_times = true;
+    if (mover->asked == TIER_HOT)
+        TRY(age_check(&mover->tiers.age, file, diag, &has_times));
     if (!has_times)
         return OK;
     /* The path is in the manifest's arena, which outlives the batch. */
@@ -277,7 +281,7 @@ static status move_all(struct mover *mover, struct diag *diag)
 static void write_result(const struct mover *mover, struct buf *out)
 {
     struct json_writer w;
-    uint64_t saved = 0;
+    uint64_t saved = 0, bytes = 0;
     json_writer_init(&w, out);
     jw_object(&w);
     jw_put_object(&w, "moved");
@@ -291,8 +295,10 @@ static void write_result(const struct mover *mover, struct buf *out)
             prices_write_money(&w, "loses-above-reads-a-month", reads_max);
         jw_end(&w);
         saved += mover->moved[tier].saved;
+        bytes += mover->moved[tier].bytes;
     }
     jw_end(&w);
+    jw_put_u64(&w, "moved-bytes", bytes);
     jw_put_u64(&w, "files-there-already", mover->there_already);
     jw_put_u64(&w, "files-that-do-not-pay", mover->does_not_pay);
     prices_write_money(&w, "saved-dollars-a-month", (double)saved / 1000000000);
@@ -324,12 +330,18 @@ static status find_prices_and_reads(struct mover *mover, struct diag *diag)
     const struct json *answer;
     struct buf name;
     struct buf path;
+    struct str text;
     TRY(ask_catalog(mover, STR("/cost/prices"), diag, &answer));
     TRY(answer == NULL ? prices_default(&mover->arena, diag, &mover->prices)
                        : prices_parse(answer, diag, &mover->prices));
     mover->class_prices = prices_of_store(&mover->prices, table->location)->classes;
     mover->reads = mover->tiers.reads;
     mover->reads_known = "storage-tier.reads-a-month";
+    const struct json *given = json_get(mover->task->input, "reads-a-month");
+    if (json_as_double(given, &mover->reads) ||
+        (json_as_str(given, &text) &&
+         json_number_read(arena_copy(&mover->arena, text).data, &mover->reads)))
+        mover->reads_known = "the task's input";
     if (mover->reads >= 0)
         return OK;
     buf_init(&name, &mover->arena, SIZE_MAX);
@@ -360,7 +372,11 @@ static status run(struct mover *mover, struct diag *diag)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The table lies in a folder, which has no storage classes");
     TRY(tiers_open(&mover->arena, mover->table.metadata, diag, &mover->tiers));
-    if (!mover->tiers.on) {
+    struct str to = json_text(task->input, "to");
+    mover->asked = str_is(to, "warm") ? TIER_WARM : str_is(to, "cold") ? TIER_COLD : TIER_HOT;
+    if (to.size > 0 && mover->asked == TIER_HOT)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "\"to\" must be warm or cold");
+    if (!mover->tiers.on && mover->asked == TIER_HOT) {
         buf_printf(&task->result, "{\"skipped\":\"storage-tier.field is not set\"}");
         return OK;
     }

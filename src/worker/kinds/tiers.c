@@ -49,13 +49,13 @@ status tiers_open(struct arena *arena, const struct table *table, struct diag *d
 {
     struct str field = table_property(table, "storage-tier.field");
     struct tiers tiers = {.on = field.size > 0};
+    TRY(read_age(table, "storage-tier.old-versions-kept", diag, &tiers.versions_ms));
+    TRY(read_reads(table, diag, &tiers.reads));
     *out = tiers;
     if (!tiers.on)
         return OK;
     TRY(read_age(table, "storage-tier.warm-after", diag, &tiers.after_ms[TIER_WARM]));
     TRY(read_age(table, "storage-tier.cold-after", diag, &tiers.after_ms[TIER_COLD]));
-    TRY(read_age(table, "storage-tier.old-versions-kept", diag, &tiers.versions_ms));
-    TRY(read_reads(table, diag, &tiers.reads));
     TRY(age_open(arena, table, field, diag, &tiers.age));
     TRY(age_use_format(&tiers.age, table_property(table, AGE_FORMAT), diag));
     if (property_is_true(table_property(table, "data-expire.enabled")))

@@ -5,6 +5,7 @@
  * Savings of one table never overlap: a table that is not used gets no other advice. No advice
  * goes below the table's retention as it is now, which may be newer than the meter.
  */
+#include "base/property.h"
 #include "server/api/cost/cost.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/table/scan_rows.h"
@@ -16,7 +17,11 @@ enum { WORTH_ONE_IN = 1000 }; /* a smaller part of a table is not worth the loss
 
 struct saving {
     const char *kind;
-    struct str warehouse, table, why, command;
+    struct str warehouse, table, why;
+    struct command_line {
+        struct str text;  /* for a shell; empty: there is none */
+        struct str words; /* a JSON array */
+    } command, then, otherwise;
     uint64_t bytes;
     double monthly;
 };
@@ -48,22 +53,46 @@ static void write_word(struct buf *out, struct str word)
     buf_str(out, is_plain ? STR("") : STR("'"));
 }
 
-/* `tarn table VERB --warehouse=W TABLE MORE...`. `more` ends with an empty text. */
-static struct str command_for(const struct adviser *adviser, const char *verb,
-                              const struct str *more)
+/* `tarn table VERB FLAGS... --warehouse=W TABLE MORE...` */
+struct wording {
+    const char *verb;
+    struct str flags[2];             /* may be empty */
+    struct str more[USAGE_REFS_MAX]; /* the same */
+};
+
+static status write_command(const struct adviser *adviser, const struct wording *wording,
+                            struct command_line *out)
 {
     const struct cost_item *item = adviser->item;
-    struct buf text;
-    buf_init(&text, adviser->query->context.arena, COMMAND_BYTES_MAX);
-    buf_printf(&text, "tarn table %s", verb);
-    write_word(&text,
-               arena_printf(adviser->arena, "--warehouse=%.*s", STR_ARG(item->warehouse->name)));
-    if (str_starts(item->name, STR("-")) || (more != NULL && str_starts(*more, STR("-"))))
-        buf_str(&text, STR(" --"));
-    write_word(&text, item->name);
-    for (; more != NULL && more->size > 0; more++)
-        write_word(&text, *more);
-    return text.failed == STATUS_OK ? buf_view(&text) : (struct str){NULL, 0};
+    const struct catalog_context *context = &adviser->query->context;
+    struct str words[5 + COUNTOF(wording->flags) + COUNTOF(wording->more)] = {
+        STR("table"), str_from(wording->verb), wording->flags[0], wording->flags[1]};
+    bool looks_like_flag = str_starts(item->name, STR("-"));
+    struct json_writer w;
+    struct buf text, json;
+    TRY(TEXT_PRINTF(adviser->arena, words[4], context->diag, "--warehouse=%.*s",
+                    STR_ARG(item->warehouse->name)));
+    words[6] = item->name;
+    for (size_t i = 0; i < COUNTOF(wording->more); i++) {
+        words[7 + i] = wording->more[i];
+        looks_like_flag |= str_starts(wording->more[i], STR("-"));
+    }
+    words[5] = looks_like_flag ? STR("--") : STR("");
+    buf_init(&text, context->arena, COMMAND_BYTES_MAX);
+    buf_init(&json, context->arena, COMMAND_BYTES_MAX);
+    json_writer_init(&w, &json);
+    buf_str(&text, STR("tarn"));
+    jw_array(&w);
+    for (size_t i = 0; i < COUNTOF(words); i++) {
+        if (words[i].size == 0)
+            continue;
+        write_word(&text, words[i]);
+        jw_str(&w, words[i]);
+    }
+    jw_end(&w);
+    *out = (struct command_line){buf_view(&text), buf_view(&json)};
+    TRY(buf_finish(&text, "a command", context->diag));
+    return buf_finish(&json, "a command", context->diag);
 }
 
 static int compare_savings(const void *left, const void *right)
@@ -76,8 +105,8 @@ static int compare_savings(const void *left, const void *right)
 }
 
 /* The list is in order, so most savings of a large lake cost one comparison. */
-static status offer(const struct adviser *adviser, struct saving saving, const char *verb,
-                    const struct str *more)
+static status offer(const struct adviser *adviser, struct saving saving,
+                    const struct wording *command, const struct wording *otherwise)
 {
     struct cost_savings *savings = adviser->savings;
     struct arena *arena = adviser->query->context.arena;
@@ -93,9 +122,12 @@ static status offer(const struct adviser *adviser, struct saving saving, const c
     saving.warehouse = adviser->item->warehouse->name;
     saving.table = arena_copy(arena, adviser->item->name);
     saving.why = saving.why.data == NULL ? saving.why : arena_copy(arena, saving.why);
-    saving.command = command_for(adviser, verb, more);
-    if (saving.table.data == NULL || saving.why.data == NULL || saving.command.data == NULL ||
-        savings->items.failed != STATUS_OK)
+    TRY(write_command(adviser, command, &saving.command));
+    if (strcmp(saving.kind, "drop-ref") == 0)
+        TRY(write_command(adviser, &(struct wording){"expire"}, &saving.then));
+    if (otherwise != NULL)
+        TRY(write_command(adviser, otherwise, &saving.otherwise));
+    if (saving.table.data == NULL || saving.why.data == NULL || savings->items.failed != STATUS_OK)
         return NO_MEMORY(adviser->query->context.diag);
     struct saving *all = BUF_ITEMS(savings->items, struct saving);
     for (; at > 0 && compare_savings(&saving, &all[at - 1]) < 0; at--)
@@ -150,6 +182,9 @@ static status advise_refs(const struct adviser *adviser)
 {
     const struct cost_item *item = adviser->item;
     struct catalog_scan_table rows;
+    struct wording command = {"drop-ref"};
+    uint64_t bytes = 0, newest_ms = 0;
+    size_t count = 0;
     struct buf refs;
     buf_init(&refs, adviser->arena, SIZE_MAX);
     TRY(catalog_held_refs(item->context, &item->table, &refs));
@@ -165,15 +200,20 @@ static status advise_refs(const struct adviser *adviser)
             continue;
         const struct catalog_head *ref = &BUF_ITEMS(refs, struct catalog_head)[share->of - 1];
         TRY(is_wanted(adviser, &rows, ref, &ms, &is_kept));
-        struct str why = arena_printf(adviser->arena,
-                                      "only the branch or tag %.*s holds these files, and its "
-                                      "snapshot is %" PRIu64 " days old; an expiry frees them then",
-                                      STR_ARG(ref->name), days_since(adviser, ms));
-        if (!is_kept && ms < (uint64_t)adviser->retention.older_than_ms)
-            TRY(offer(adviser, part_of(adviser, "drop-ref", HOLDER_REFS, share->bytes, why),
-                      "drop-ref", (const struct str[]){ref->name, STR("")}));
+        if (is_kept || ms >= (uint64_t)adviser->retention.older_than_ms ||
+            share->bytes <= usage_total(&adviser->numbers->bytes) / WORTH_ONE_IN)
+            continue;
+        command.more[count++] = ref->name;
+        bytes += share->bytes;
+        newest_ms = u64_max(newest_ms, ms);
     }
-    return OK;
+    struct str why =
+        arena_printf(adviser->arena,
+                     "only %s these files, and %s %" PRIu64 " days old; an expiry frees them then",
+                     count == 1 ? "this branch or tag holds" : "these branches and tags hold",
+                     count == 1 ? "its snapshot is" : "their snapshots are at least",
+                     days_since(adviser, newest_ms));
+    return offer(adviser, part_of(adviser, "drop-ref", HOLDER_REFS, bytes, why), &command, NULL);
 }
 
 /* Whether a policy, or the retention of a branch or tag, still keeps a snapshot of the table. */
@@ -219,37 +259,22 @@ static status advise_removals(const struct adviser *adviser)
             adviser,
             part_of(adviser, "expire", HOLDER_HISTORY, numbers->expirable,
                     STR("these files are only in snapshots that the table's rules no longer keep")),
-            "expire", NULL));
+            &(struct wording){"expire"}, NULL));
     if (!retention_allows_orphan_search(&adviser->retention))
         return OK;
     struct str why = arena_printf(
         adviser->arena, "no snapshot names these files, and they are older than %" PRIu64 " days",
         adviser->retention.orphan_age_ms / USAGE_DAY_MS);
     return offer(adviser, part_of(adviser, "orphans", HOLDER_ORPHANS, numbers->old_orphans, why),
-                 "orphans", NULL);
+                 &(struct wording){"orphans"}, NULL);
 }
 
 /* --- a colder class for a table that is not written any more --- */
 
-/* Empty: it has none. */
-static status find_time_column(const struct adviser *adviser, struct str *out)
-{
-    struct catalog_scan_table rows;
-    const struct json *schema = NULL;
-    const struct json *field;
-    *out = STR("");
-    TRY(open_rows(adviser, &rows));
-    TRY(catalog_scan_schema(&rows, rows.current_schema_id, adviser->item->context->diag, &schema));
-    for (struct json_iter iter = json_iter(json_get(schema, "fields"));
-         out->size == 0 && json_next(&iter, NULL, &field);) {
-        struct str type = json_text(field, "type");
-        if (str_is(type, "date") || str_starts(type, STR("timestamp")))
-            (void)json_as_str(json_get(field, "name"), out);
-    }
-    return OK;
-}
-
-static status advise_tier(const struct adviser *adviser)
+/* out->verb stays NULL if no move pays. A table whose rows have rules by their age follows
+ * those. */
+static status find_tier(const struct adviser *adviser, struct saving *out_saving,
+                        struct wording *out)
 {
     const struct cost_item *item = adviser->item;
     const struct class_prices *classes = item->store->classes;
@@ -258,9 +283,10 @@ static status advise_tier(const struct adviser *adviser)
     struct usage_day month = {.loads = 0};
     struct saving best = {.kind = "tier", .bytes = hot};
     enum usage_class class_ = STORED_HOT;
-    struct str column;
+    struct str column, expires;
     TRY(cost_property(item, STR("storage-tier.field"), &column));
-    if (column.size > 0 || hot == 0 ||
+    TRY(cost_property(item, STR("data-expire.enabled"), &expires));
+    if (column.size > 0 || property_is_true(expires) || hot == 0 ||
         strcmp(prices_store_name(item->warehouse->location), "file") == 0)
         return OK;
     TRY(usage_last_month(item->context, item->resource, &month));
@@ -269,25 +295,29 @@ static status advise_tier(const struct adviser *adviser)
                        (double)usage_of_holder(&adviser->numbers->bytes, HOLDER_LIVE) +
                    (double)(month.loads - u64_min(month.loads, month.scans));
     for (enum usage_class at = STORED_WARM; at <= STORED_COLD; at++) {
+        /* A store with an endpoint of its own, such as MinIO, may not have the class. */
+        if (!json_is_null(json_get(item->warehouse->storage, "endpoint")) &&
+            usage_of_class(&adviser->numbers->bytes, at) == 0)
+            continue;
         const struct move_facts facts = {
             &classes[STORED_HOT], &classes[at], hot / files, reads, UINT64_MAX, 0};
         double monthly = worth_of_move(&facts).monthly * (double)files;
         class_ = monthly > best.monthly ? at : class_;
         best.monthly = monthly > best.monthly ? monthly : best.monthly;
     }
-    TRY(find_time_column(adviser, &column));
-    if (class_ == STORED_HOT || column.size == 0)
+    if (class_ == STORED_HOT)
         return OK;
     best.why = arena_printf(adviser->arena,
                             "nothing was written for %" PRIu64 " days, and it is read at most %.2f "
                             "times a month; the move loses above %.2f",
                             days_since(adviser, item->table.updated_ms), reads,
                             worth_reads_max(&classes[STORED_HOT], &classes[class_]));
-    const struct str more[] = {
-        arena_printf(adviser->arena, "storage-tier.field=%.*s", STR_ARG(column)),
-        arena_printf(adviser->arena, "storage-tier.%s-after=30d", usage_class_name(class_)),
-        STR("")};
-    return offer(adviser, best, "properties set", more);
+    *out_saving = best;
+    out->verb = "tier";
+    TRY(TEXT_PRINTF(adviser->arena, out->flags[0], item->context->diag, "--to=%s",
+                    usage_class_name(class_)));
+    return TEXT_PRINTF(adviser->arena, out->flags[1], item->context->diag, "--reads-a-month=%.2f",
+                       reads);
 }
 
 /* --- all --- */
@@ -317,18 +347,31 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
                               .arena = item->context->arena,
                               .now_ms = (uint64_t)catalog_now_ms(&query->context),
                               .savings = savings};
+    struct wording tier = {.verb = NULL};
+    struct saving moved;
     bool is_kept = true;
     if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed ||
         numbers->listed_ms == 0 || numbers->missing > 0)
         return OK;
-    TRY(retention_named(item->context, item->warehouse->name, item->ident, &adviser.retention));
     uint64_t written_ms = u64_max(item->table.updated_ms, numbers->first_ms);
     bool is_quiet = is_long_ago(&adviser, written_ms) && !item->table.has_delta_log;
+    /* Reading the retention takes longer than all the rest of a report. */
+    if (!is_quiet &&
+        numbers->expirable + numbers->old_orphans + usage_of_holder(&numbers->bytes, HOLDER_REFS) ==
+            0)
+        return OK;
+    TRY(retention_named(item->context, item->warehouse->name, item->ident, &adviser.retention));
     if (is_quiet && is_long_ago(&adviser, numbers->used_ms))
         TRY(is_retained(&adviser, &is_kept));
-    if (!is_kept) {
-        struct usage_bytes freed = numbers->bytes;
+    if (!is_kept)
+        TRY(catalog_is_protected(item->context, item->warehouse->name, CATALOG_OBJECT_TABLE,
+                                 item->ident, &is_kept));
+    if (is_quiet)
+        TRY(find_tier(&adviser, &moved, &tier));
+    struct usage_bytes freed = numbers->bytes;
+    if (!is_kept)
         TRY(cost_purgeable(item, &freed));
+    if (!is_kept && usage_total(&freed) > 0) {
         const struct saving unused = {
             .kind = "unused-table",
             .bytes = usage_total(&freed),
@@ -337,12 +380,13 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
                                 "no load, scan or commit was counted for %" PRIu64
                                 " days; programs that read its files by their path are not seen",
                                 days_since(&adviser, u64_max(written_ms, numbers->used_ms)))};
-        return offer(&adviser, unused, "drop --purge", NULL);
+        return offer(&adviser, unused, &(struct wording){"drop", {STR("--purge")}},
+                     tier.verb != NULL ? &tier : NULL);
     }
     TRY(advise_removals(&adviser));
     if (usage_of_holder(&numbers->bytes, HOLDER_REFS) > 0)
         TRY(advise_refs(&adviser));
-    return is_quiet ? advise_tier(&adviser) : OK;
+    return tier.verb != NULL ? offer(&adviser, moved, &tier, NULL) : OK;
 }
 
 void cost_write_savings(struct json_writer *w, struct cost_savings *savings)
@@ -357,7 +401,10 @@ void cost_write_savings(struct json_writer *w, struct cost_savings *savings)
         cost_write_count(w, "bytes", saving->bytes);
         prices_write_money(w, "saves-a-month", saving->monthly);
         cost_write_text(w, "why", saving->why);
-        cost_write_text(w, "command", saving->command);
+        cost_write_text(w, "command", saving->command.text);
+        jw_put_raw(w, "words", saving->command.words);
+        jw_put_nonempty(w, "then", saving->then.text);
+        jw_put_nonempty(w, "otherwise", saving->otherwise.text);
         jw_end(w);
     }
     jw_end(w);

@@ -24,6 +24,7 @@ struct cost_query {
     struct str tags; /* names of properties, with commas between them */
     uint32_t first_day, last_day;
     uint64_t unused_ms; /* a table that nobody has used for so long gets advice */
+    uint64_t within_ms; /* a report ends early after this time; 0: never */
     size_t limit;
 };
 /* INVALID. */

@@ -84,6 +84,8 @@ static status read_parameter(struct cost_query *query, struct str key, struct st
         return FAIL(query->context.diag, INVALID, "the meters keep 1 to %d days", USAGE_DAYS_KEPT);
     if (str_is(key, "unused-ms") && !str_to_u64(value, &query->unused_ms))
         return FAIL(query->context.diag, INVALID, "parameter unused-ms must be a number");
+    if (str_is(key, "within-ms") && !str_to_u64(value, &query->within_ms))
+        return FAIL(query->context.diag, INVALID, "parameter within-ms must be a number");
     return str_is(key, "by")      ? read_by(query, value)
            : str_is(key, "until") ? read_until(query, value)
                                   : OK;

@@ -40,6 +40,8 @@ struct report {
     struct cost_savings savings;
     uint64_t purged_bytes; /* of a report on one table */
     double purged_monthly;
+    uint64_t began_ms;
+    bool is_partial;
 
     const struct cost_item *item; /* the present one */
     struct sums sums;
@@ -226,10 +228,19 @@ static status add_to_group(struct report *report, struct group group)
     return keep_group(report, group, count);
 }
 
+static uint64_t clock_ms(const struct manage_call *call)
+{
+    return call->api->env->ops->monotonic_ns(call->api->env) / 1000000;
+}
+
 static status visit(void *user, const struct cost_item *item)
 {
     struct report *report = user;
     const struct cost_query *query = &report->query;
+    report->is_partial =
+        query->within_ms > 0 && clock_ms(query->call) - report->began_ms >= query->within_ms;
+    if (report->is_partial)
+        return (status){STATUS_CANCELLED};
     TRY(sum_item(report, item));
     add_sums(&report->total, &report->sums);
     TRY(cost_advise(query, item, &report->savings));
@@ -362,9 +373,12 @@ status manage__cost(struct manage_call *call)
     TRY(cost_query_read(call, &report->query));
     buf_init(&report->groups, call->exchange->arena, SIZE_MAX);
     buf_init(&report->savings.items, call->exchange->arena, SIZE_MAX);
+    report->began_ms = clock_ms(call);
     TRY(cost_each(query, STR(""), visit, report));
     json_writer_init(&w, &call->answer);
     jw_object(&w);
+    if (report->is_partial)
+        jw_put_bool(&w, "partial", true);
     cost_write_text(&w, "currency", query->prices.currency);
     cost_write_text(&w, "prices-of", query->prices.date);
     cost_write_text(&w, "from", cost_day_text(query->first_day, call->exchange->arena));

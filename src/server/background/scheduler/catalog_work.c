@@ -160,7 +160,11 @@ static status expire_prepare(struct catalog_work *work, struct catalog_context *
     TRY(prepare(work, context, &is_table));
     if (!is_table)
         return OK;
-    const struct catalog_expiry_rules rules = asked_by(work, context);
+    struct catalog_expiry_rules rules = asked_by(work, context);
+    rules.without_refs = json_get(work->input, "without-refs");
+    if (json_size(rules.without_refs) > 0 && !work->dry_run)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "\"without-refs\" is only for a dry run. `tarn table drop-ref` drops them");
     TRY(retention_named(context, work->warehouse, &work->ident, &work->retention));
     if (!is_metadata_only(work))
         TRY(catalog_expiry_find(context, work->warehouse, &work->ident, &rules,
@@ -328,6 +332,7 @@ static status orphans_prepare(struct catalog_work *work, struct catalog_context 
     TRY(catalog_policy_queue_read(work->input, context->diag, &work->queue));
     TRY(prepare(work, context, &is_table));
     work->rules.dry_run = work->dry_run;
+    work->rules.is_follow_up = is_follow_up(work);
     work->rules.grace_ms = work->grace_ms;
     if (work->grace_ms > orphan_grace_ms_max)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,

@@ -31,6 +31,7 @@ struct choice {
     uint64_t table;
     struct key snapshots; /* prefixes of the table's rows */
     struct key refs;
+    const struct json *without_refs;
     struct retention retention;
     struct table_header header;
     struct kept_snapshot *all; /* by id */
@@ -184,7 +185,7 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
     snapshot = find_snapshot(choice, ref.snapshot_id);
     uint64_t now = (uint64_t)catalog_now_ms(choice->context);
     bool is_old = snapshot != NULL && age < now && snapshot->timestamp_ms < (int64_t)(now - age);
-    if (is_old && !str_is(name, "main"))
+    if ((is_old || json_has_text(choice->without_refs, name)) && !str_is(name, "main"))
         return add_ref(choice, &ref, name, out);
     if (ref.is_tag && snapshot != NULL)
         snapshot->stays = snapshot->is_led_to = true;
@@ -242,7 +243,7 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
                            const struct catalog_expiry_rules *rules, size_t max,
                            struct catalog_expiry *out)
 {
-    struct choice choice = {.context = context};
+    struct choice choice = {.context = context, .without_refs = rules->without_refs};
     *out = (struct catalog_expiry){.more = 0};
     TRY(open_choice(&choice, warehouse, ident));
     out->retention_hash = retention_hash(&choice.retention);
