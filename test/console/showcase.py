@@ -126,6 +126,9 @@ def make_tables(admin: Client) -> None:
     for i in range(1, 6):
         orders.append(rows(100 * i * i))
     first = orders.snapshots()[0].snapshot_id
+    admin.post("/polaris/v1/lake/namespaces/shop/policies", {
+        "name": "month", "type": "system.snapshot-expiry",
+        "content": '{"enable": true, "config": {"max_snapshot_age_days": 30}}'})
     orders.manage_snapshots().create_tag(first, "v1").create_branch(first, MARKUP).commit()
     admin.post("/v1/lake/namespaces", {"namespace": [ODD_SPACE], "properties": {MARKUP: MARKUP}})
     odd = {"type": "struct", "fields": [
@@ -189,7 +192,7 @@ def fill(admin: Client) -> dict[str, str]:
     orders = {"warehouse": "lake", "name": "shop.orders"}
     odd = {"warehouse": "lake", "name": dotted(ODD_SPACE, ODD_TABLE)}
     return {name: address(name) for name in
-            ("cluster", "warehouses", "jobs", "tasks", "pipelines", "grants", "audit")} | {
+            ("cost", "cluster", "warehouses", "jobs", "tasks", "pipelines", "grants", "audit")} | {
         "lake": address(""),
         "warehouse": address("warehouse", warehouse="lake"),
         "namespace": address("namespace", warehouse="lake", name="shop"),
@@ -199,6 +202,10 @@ def fill(admin: Client) -> dict[str, str]:
         "odd-schema": address("table/schema", **odd),
         "history": address("table/history", **orders),
         "refs": address("table/refs", **orders),
+        "policies": address("table/policies", **orders),
+        "namespace-policies": address("namespace/policies", warehouse="lake", name="shop"),
+        "sorted": address("namespace", warehouse="lake", name="shop", kind="tables", sort="rows"),
+        "columns": address("search", q="name", type="column"),
         "files": address("table/files", **orders),
         "rows": address("table/rows", **orders),
         "table-grants": address("grants", **odd),

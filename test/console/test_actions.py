@@ -75,6 +75,94 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
                           "OBJECT_UNDROP"], done)
 
 
+def test_rollbacks_tags_and_policies(group: Group) -> None:
+    admin = showcase.guarded(group)
+    pages = showcase.fill(admin)
+    visitor = admin.user("owner", ("own", {"type": "server"})).visitor()
+    reader = admin.user("reader", ("read", ON_SHOP)).visitor()
+    catalog = RestCatalog("tarn", uri=f"http://127.0.0.1:{admin.node.api}", warehouse="lake",
+                          token=admin.token)
+    newest = catalog.load_table("shop.orders").snapshots()[-1].snapshot_id
+
+    def press(page: str, button: str, status: int = 303, **typed: str) -> str:
+        """Of several buttons with this text it takes the last one."""
+        link = visitor.get(pages[page]).links[button]
+        visitor.act(link, status, **typed)
+        return link
+    for page in ("history", "refs", "policies"):
+        expect(not {"Tag", "Roll back", "Drop", "Attach"} & set(reader.get(pages[page]).links),
+               page)
+    press("history", "Tag", subject="first")
+    press("history", "Tag", 409, subject="first")
+    stale = press("history", "Roll back")
+    table = catalog.load_table("shop.orders")
+    expect(len(table.scan().to_arrow()) == 100, "the first snapshot is current")
+    expect(table.refs()[f"undo-{newest}"].snapshot_id == newest, table.refs())
+    visitor.get(stale, 409)
+    rows = visitor.get(pages["history"]).rows
+    expect("undone" in rows[0][0] and "user:admin" in rows[0][1], rows[0])
+    expect(all(each in rows[-1][0] for each in ("current", "by user:owner", "tag first")), rows[-1])
+    press("history", "Make current")
+    expect(len(catalog.load_table("shop.orders").scan().to_arrow()) == 500, "the second snapshot")
+    count = len(catalog.load_table("shop.orders").refs())
+    press("refs", "Drop")
+    expect(len(catalog.load_table("shop.orders").refs()) == count - 1, "one ref is dropped")
+
+    press("namespace-policies", "Attach")
+    expect(visitor.get(pages["policies"]).rows[0][::3] == ["shop.month", "yes"], "it is inherited")
+    press("namespace-policies", "Drop", 400)
+    press("namespace-policies", "Detach")
+    press("namespace-policies", "Drop")
+    form = visitor.get(pages["policies"]).shows("No policy applies", "has no policy").fields
+    visitor.act(address("act", **form, subject="year", id="system.snapshot-expiry",
+                        value='{"enable": true, "config": {"max_snapshot_age_days": 365}}'))
+    press("policies", "Attach")
+    applied, = admin.send("GET", "/polaris/v1/lake/applicable-policies?namespace=shop"
+                                 "&target-name=orders")[1]["applicable-policies"]
+    expect("365" in applied["content"] and not applied["inherited"], applied)
+
+
+def test_orders_columns_and_unknown_lags(group: Group) -> None:
+    admin = showcase.guarded(group)
+    pages = showcase.fill(admin)
+    catalog = RestCatalog("tarn", uri=f"http://127.0.0.1:{admin.node.api}", warehouse="lake",
+                          token=admin.token)
+    few = pyarrow.table({"Name": ["Ada"]})
+    for name in ("shop.a_few", "secret.people"):
+        catalog.create_table(name, few.schema).append(few)
+    visitor, reader = admin.visitor(), admin.user("reader", ("read", ON_SHOP)).visitor()
+    for order, names in (("by name", "a_few orders salaries"),
+                         ("most rows", "orders a_few salaries"),
+                         ("latest snapshot", "a_few orders salaries")):
+        rows = visitor.get(visitor.get(pages["namespace"]).links[order]).rows
+        expect([row[0] for row in rows] == names.split(), (order, rows))
+    found = [["shop.a_few", "Name", "string"], ["shop.orders", "buyer.name", "string"]]
+    expect([row[:3] for row in reader.get(pages["columns"]).rows] == found, "only its own tables")
+    expect(len(visitor.get(pages["columns"]).rows) == 3, "all tables")
+    expect(len(visitor.get(pages["columns"] + "&subject=secret").rows) == 1, "one namespace")
+    expect(visitor.get(pages["jobs"]).rows[0][:2] == ["nightly", "failing"], "the job's state")
+
+    retry = "tarn job retry " + pages["task"].split("=")[1]
+    until(lambda: retry in visitor.get(pages["lake"]).text, "the advice has the task's id")
+
+    admin.post(CLICKS + "/pause", {})
+    admin.post(MANAGE + "/warehouse/lake/pipelines", {
+        "name": "idle", "brokers": "127.0.0.1:1", "topics": ["idle"], "namespace": ["shop"],
+        "table": "idle"})
+    task = showcase.claim(admin, "streams")
+    for report in ({"partitions": [{"topic": "idle", "partition": 0, "first": 0, "end": 0}]},
+                   {"question": {"kind": "topic-changed", "topic": "idle", "partitions": [0],
+                                 "text": "it was made anew"}}):
+        admin.post(MANAGE + "/warehouse/lake/pipelines/idle/report",
+                   {"task": task["id"], "fence": task["fence"]} | report)
+    page = visitor.get(address("pipeline", warehouse="lake", name="idle"))
+    expect({"Answer earliest", "Answer latest", "Answer same"} <= set(page.links), page.links)
+    expect("unknown" in page.rows[0] and not page.pictures, page.text)
+    listed = visitor.get(pages["pipelines"])
+    expect([row[2] for row in listed.rows] == ["at least 49,500", "unknown"], listed.rows)
+    expect("idle" not in str(listed.pictures), listed.pictures)
+
+
 def test_forged_requests_on_a_follower(group: Group) -> None:
     group.three(["--worker", "off"])
     admin = showcase.Client(group.followers()[0], showcase.administrator(group.leader()).token)

@@ -41,6 +41,9 @@ def check(browser: Browser, origin: str, name: str) -> None:
     browser.look("light", 320)
     expect(browser.run("const e = document.documentElement; return e.scrollWidth <= e.clientWidth"),
            f"{name} is wider than a narrow screen")
+    expect(browser.run("return [...document.querySelectorAll('.rows')]"
+                       ".every(e => e.scrollWidth <= e.clientWidth)"),
+           f"{name} has a table that a narrow screen must scroll sideways")
     browser.keep_picture(name + "-narrow")
     browser.look("light", 1280)
     expect(not (said := browser.complaints()), f"{name}: {said}")

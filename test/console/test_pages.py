@@ -46,9 +46,9 @@ def test_figures_and_commands(group: Group) -> None:
     pages["table"].shows("Growth over 5 snapshots", "Rows: 100 at", "5,500 at", "From 1 to 5.")
     pages["schema"].shows("buyer.tags.element")
     pages["odd-schema"].shows("bucket[4]")
-    expect([row[9] for row in pages["history"].rows] == ["5,500", "3,000", "1,400", "500", "100"],
+    expect([row[7] for row in pages["history"].rows] == ["5,500", "3,000", "1,400", "500", "100"],
            pages["history"].rows)
-    expect([row[0] for row in pages["history"].rows] == ["current", "", "", "", ""],
+    expect(["current" in row[0] for row in pages["history"].rows] == [True] + [False] * 4,
            pages["history"].rows)
     expect({row[0]: row[2] for row in pages["refs"].rows}
            == {"main": "branch", "v1": "tag", showcase.MARKUP: "branch"}, pages["refs"].rows)
@@ -65,7 +65,7 @@ def test_figures_and_commands(group: Group) -> None:
             "odd-namespace": showcase.ODD_TABLE[-12:],
             "odd-schema": "bucket[4]", "refs": "v1", "view": "price > 100", "task": "no input",
             "search": "onerror", "pipeline": "no broker", "audit": "TABLE_COMMIT",
-            "history": pages["history"].rows[0][5], "jobs": "nightly", "table-grants": "onerror"}
+            "history": pages["history"].rows[0][4], "jobs": "nightly", "table-grants": "onerror"}
     for name, page in pages.items():
         expect(page.commands, f"{name} shows no command")
         printed = [run(group, admin, command) for command in page.commands]

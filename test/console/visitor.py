@@ -91,9 +91,9 @@ class Visitor:
         expect(page.status == 303, f"login: {page.status} {page.text}")
         return self
 
-    def act(self, link: str, status: int = 303) -> Page:
+    def act(self, link: str, status: int = 303, **typed: str) -> Page:
         """Follows a link to a confirmation, and confirms."""
-        page = self.send("POST", "/console/act", self.get(link).fields)
+        page = self.send("POST", "/console/act", self.get(link).fields | typed)
         expect(page.status == status, f"{link}: {page.status}, wanted {status}: {page.text}")
         return page
 

@@ -1,80 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_refs.c - tarn table rollback, tag and branch. Each commit requires that its refs are still
- * where the command saw them, so it never undoes a commit that came meanwhile.
+ * verb_refs.c - tarn table rollback, tag and branch.
  */
 #include "cli/args.h"
 #include "cli/settings.h"
 #include "cli/table/versions.h"
-#include "table/schema/schema.h"
+#include "table/iceberg/ref_moves.h"
 
 #include <inttypes.h>
-
-static const uint64_t undo_ms = UINT64_C(7) * 86400 * 1000;
-
-struct move {
-    struct str ref;
-    const char *type;
-    const struct history_entry *to;
-    uint64_t kept_ms; /* from now on; 0: as before, or for ever */
-};
 
 static const struct json *ref_of(const struct versions *versions, struct str name)
 {
     return json_get_str(json_get(versions->history.metadata, "refs"), name);
 }
 
-/* Iceberg counts the age of a ref from the time of its snapshot. */
-static void write_update(struct versions *versions, const struct move *move, struct json_writer *w)
-{
-    const char *const replaced[] = {"snapshot-id", "type",
-                                    move->kept_ms > 0 ? "max-ref-age-ms" : NULL, NULL};
-    struct env *env = versions->client.cli->env;
-    uint64_t now_ms = env->ops->wall_ns(env) / 1000000;
-    uint64_t age_ms = now_ms - u64_min(json_u64_or(move->to->snapshot, "timestamp-ms", 0), now_ms);
-
-    jw_object(w);
-    jw_put_cstr(w, "action", "set-snapshot-ref");
-    jw_put_str(w, "ref-name", move->ref);
-    jw_put_cstr(w, "type", move->type);
-    jw_put_i64(w, "snapshot-id", move->to->id);
-    if (move->kept_ms > 0)
-        jw_put_u64(w, "max-ref-age-ms", age_ms + u64_min(move->kept_ms, INT64_MAX - age_ms));
-    (void)jw_members(w, ref_of(versions, move->ref), replaced);
-    jw_end(w);
-}
-
-static int commit(struct versions *versions, const struct move *moves, size_t count)
+static int commit(struct versions *versions, const struct ref_move *moves, size_t count)
 {
     struct cli *cli = versions->client.cli;
     struct str path = client_object_path(&versions->client, &versions->name, "tables");
-    struct json_writer w;
     struct reply reply;
     struct buf body;
 
     buf_init(&body, cli->arena, SIZE_MAX);
-    json_writer_init(&w, &body);
-    jw_object(&w);
-    jw_put_array(&w, "requirements");
-    jw_object(&w);
-    jw_put_cstr(&w, "type", "assert-table-uuid");
-    jw_put_str(&w, "uuid", json_text(versions->history.metadata, "table-uuid"));
-    jw_end(&w);
-    for (size_t i = 0; i < count; i++) {
-        const struct history_entry *before = table_history_of_ref(&versions->history, moves[i].ref);
-        jw_object(&w);
-        jw_put_cstr(&w, "type", "assert-ref-snapshot-id");
-        jw_put_str(&w, "ref", moves[i].ref);
-        jw_put_raw(&w, "snapshot-id",
-                   before == NULL ? STR("null") : arena_printf(cli->arena, "%" PRId64, before->id));
-        jw_end(&w);
-    }
-    jw_end(&w);
-    jw_put_array(&w, "updates");
-    for (size_t i = 0; i < count; i++)
-        write_update(versions, &moves[i], &w);
-    jw_end(&w);
-    jw_end(&w);
+    ref_moves_write(&versions->history, moves, count, cli->env->ops->wall_ns(cli->env) / 1000000,
+                    &body);
     if (cli->dry_run)
         return CLI_OK;
     remote_wait_long(&versions->client.remote); /* A Delta log gets the difference of the files. */
@@ -89,7 +38,7 @@ static int commit(struct versions *versions, const struct move *moves, size_t co
 }
 
 /* `undo` is a command, or empty. */
-static int tell(struct cli *cli, const struct move *move, const struct history_entry *before,
+static int tell(struct cli *cli, const struct ref_move *move, const struct history_entry *before,
                 struct str action, struct str undo)
 {
     struct json_writer w;
@@ -138,60 +87,33 @@ static void warn_of_columns(struct versions *versions, const struct history_entr
               versions->client.cli->err);
 }
 
-/* *out is NULL if the table has no such schema. */
-static status read_schema(const struct versions *versions, int64_t id, struct diag *diag,
-                          struct schema **out)
-{
-    const struct json *each;
-    *out = NULL;
-    for (struct json_iter iter = json_iter(json_get(versions->history.metadata, "schemas"));
-         json_next(&iter, NULL, &each);)
-        if (json_i64_or(each, "schema-id", -1) == id)
-            return schema_parse(versions->client.cli->arena, each, diag, out);
-    return OK;
-}
-
-/* Readers trust a required column, so their filters would be wrong about its NULLs. */
 static int check_required(const struct versions *versions, const struct history_entry *to)
 {
     struct cli *cli = versions->client.cli;
     struct diag diag = {.count = 0};
-    struct schema *now = NULL, *then = NULL;
-    int64_t id = json_i64_or(versions->history.metadata, "current-schema-id", 0);
+    struct str column;
 
-    status read = read_schema(versions, id, &diag, &now);
-    if (is_ok(read))
-        read = read_schema(versions, json_i64_or(to->snapshot, "schema-id", id), &diag, &then);
+    status read = ref_moves_unsafe_column(&versions->history, to, cli->arena, &diag, &column);
     if (!is_ok(read))
         return print_status(cli, read, &diag, NULL);
-    for (size_t i = 0; now != NULL && then != NULL && i < schema_field_count(now); i++) {
-        const struct schema_field *field = schema_field_at(now, i);
-        const struct schema_field *old = schema_field_by_id(then, field->id);
-        bool had_parent =
-            field->parent_id < 0 || schema_field_by_id(then, field->parent_id) != NULL;
-        bool may_lack = old != NULL
-                            ? !old->required
-                            : had_parent && json_is_null(json_get(field->json, "initial-default"));
-        if (field->required && may_lack)
-            return print_problem(
-                cli, CLI_CONFLICT,
-                arena_printf(cli->arena, "that snapshot may have NULLs in the required column %.*s",
-                             STR_ARG(field->full_name))
-                    .data,
-                "the column was optional or missing then",
-                "make the column optional with an engine, and run the command again");
-    }
-    return CLI_OK;
+    if (column.data == NULL)
+        return CLI_OK;
+    return print_problem(cli, CLI_CONFLICT,
+                         arena_printf(cli->arena,
+                                      "that snapshot may have NULLs in the required column %.*s",
+                                      STR_ARG(column))
+                             .data,
+                         "the column was optional or missing then",
+                         "make the column optional with an engine, and run the command again");
 }
 
-/* An expiry removes an old snapshot as soon as no ref leads to it. So a tag keeps the undone
- * one. */
 static int roll_back(struct cli *cli, struct versions *versions)
 {
     struct str branch =
         str_from(args_has(cli->args, "branch") ? args_get(cli->args, "branch") : "main");
     const struct history_entry *head = table_history_of_ref(&versions->history, branch);
-    struct move moves[2] = {{branch, "branch"}, {.type = "tag", .to = head, .kept_ms = undo_ms}};
+    struct ref_move moves[2] = {{branch, "branch"},
+                                {.type = "tag", .to = head, .kept_ms = REF_UNDO_MS}};
 
     if (!str_is(branch, "main") && !str_is(json_text(ref_of(versions, branch), "type"), "branch"))
         return print_problem(cli, CLI_NOT_FOUND, "the table has no such branch", NULL,
@@ -209,7 +131,7 @@ static int roll_back(struct cli *cli, struct versions *versions)
         return exit_code;
     bool keeps = head != NULL && moves[1].kept_ms > 0;
     if (keeps)
-        moves[1].ref = arena_printf(cli->arena, "undo-%" PRId64, head->id);
+        moves[1].ref = arena_printf(cli->arena, REF_UNDO_TAG, head->id);
     exit_code = commit(versions, moves, keeps ? 2 : 1);
     if (exit_code != CLI_OK)
         return exit_code;
@@ -238,7 +160,7 @@ int cli_table_rollback(struct cli *cli)
 
 static int set_ref(struct cli *cli, struct versions *versions, const char *type)
 {
-    struct move move = {str_from(cli->args->words[1]), type};
+    struct ref_move move = {str_from(cli->args->words[1]), type};
     const struct history_entry *before = table_history_of_ref(&versions->history, move.ref);
     bool is_branch = str_is(json_text(ref_of(versions, move.ref), "type"), "branch");
 

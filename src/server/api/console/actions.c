@@ -5,34 +5,14 @@
 #include "server/api/console/actions.h"
 
 #include "io/net/digest.h"
+#include "server/api/console/action.h"
 #include "server/api/console/frame.h"
 #include "server/api/console/login.h"
+#include "state/pipelines/pipelines.h"
 
 #include <inttypes.h>
 
 enum { BODY_BYTES_MAX = 1 << 20 };
-
-struct action {
-    struct visit *visit;
-    const struct visit_query *query;
-    struct str what;   /* the question, without its mark */
-    const char *means; /* the effect, in a sentence */
-    struct str target;
-    struct buf body;
-};
-
-static void add_text(struct action *action, const char *before, struct str text)
-{
-    buf_str(&action->body, str_from(before));
-    json_write_string(&action->body, text);
-}
-
-static bool refuse(struct visit *visit, int code, const char *why)
-{
-    visit->refusal_code = code;
-    visit->refusal = str_from(why);
-    return false;
-}
 
 static bool plan_grant(struct action *action)
 {
@@ -52,14 +32,14 @@ static bool plan_grant(struct action *action)
     action->means = grants ? "The grant holds for everything below the object too."
                            : "It ends with all of its conditions. Other grants and forbids stay.";
     action->target = STR("/management/v1/access/changes");
-    add_text(action, "{\"changes\":[{\"action\":", query->kind);
-    add_text(action, ",\"subject\":", subject);
+    action__add_text(action, "{\"changes\":[{\"action\":", query->kind);
+    action__add_text(action, ",\"subject\":", subject);
     for (const char *before = ",\"privileges\":["; str_split(&privileges, ',', &one); before = ",")
-        add_text(action, before, one);
+        action__add_text(action, before, one);
     buf_printf(&action->body, "],\"on\":%.*s}]}",
                STR_ARG(visit_object(visit, query->type, query->warehouse, query->name)));
     return (subject.size > 0 && query->value.size > 0) ||
-           refuse(visit, 400, "name a subject and a privilege");
+           action__refuse(visit, 400, "name a subject and a privilege");
 }
 
 static bool plan_restore(struct action *action)
@@ -71,7 +51,7 @@ static bool plan_restore(struct action *action)
     action->means = "It comes back under its old name, with its snapshots and its grants.";
     action->target =
         visit_printf(visit, "/management/v1/warehouse/%s/deleted-tabulars/undrop", warehouse);
-    add_text(action, "{\"targets\":[{\"id\":", action->query->id);
+    action__add_text(action, "{\"targets\":[{\"id\":", action->query->id);
     buf_str(&action->body, STR("}]}"));
     return true;
 }
@@ -81,19 +61,20 @@ static bool plan_compact(struct action *action)
     struct visit *visit = action->visit;
     struct name name;
     if (!is_ok(name_parse_object(visit->arena, action->query->name, NULL, &name)))
-        return refuse(visit, 400, "the address names no table");
+        return action__refuse(visit, 400, "the address names no table");
     action->what = visit_printf(visit, "Compact %.*s in %.*s", STR_ARG(action->query->name),
                                 STR_ARG(action->query->warehouse));
     action->means = "A worker merges its small files and applies its deletes. The old files stay "
                     "until their snapshots expire.";
     action->target = STR("/management/v1/tasks");
-    add_text(action,
-             "{\"kind\":\"compact\",\"queue\":\"tables\",\"band\":\"interactive\",\"input\":{"
-             "\"warehouse\":",
-             action->query->warehouse);
+    action__add_text(
+        action,
+        "{\"kind\":\"compact\",\"queue\":\"tables\",\"band\":\"interactive\",\"input\":{"
+        "\"warehouse\":",
+        action->query->warehouse);
     for (size_t i = 0; i + 1 < name.count; i++)
-        add_text(action, i == 0 ? ",\"namespace\":[" : ",", name.levels[i]);
-    add_text(action, "],\"table\":", name.levels[name.count - 1]);
+        action__add_text(action, i == 0 ? ",\"namespace\":[" : ",", name.levels[i]);
+    action__add_text(action, "],\"table\":", name.levels[name.count - 1]);
     buf_str(&action->body, STR("}}"));
     return true;
 }
@@ -137,20 +118,6 @@ static bool plan_retry(struct action *action)
     return true;
 }
 
-const char *action_answer_means(struct str answer)
-{
-    static const char *const answers[][2] = {
-        {"earliest", "It reads from the oldest message that the brokers have. What they have "
-                     "deleted stays lost."},
-        {"latest", "It skips all messages that the brokers have now."},
-        {"same", "It goes on at its present offsets, and you accept what the question says."},
-        {"reject", "It puts the message into the table of rejected messages, and goes on."}};
-    for (size_t i = 0; i < COUNTOF(answers); i++)
-        if (str_is(answer, answers[i][0]))
-            return answers[i][1];
-    return NULL;
-}
-
 struct str action_question_id(struct visit *visit, const struct json *pipeline)
 {
     struct buf text;
@@ -167,16 +134,38 @@ static bool plan_answer(struct action *action)
     const struct json *pipeline = visit_get(visit, "%s", path.data);
     action->what = visit_printf(visit, "Answer “%.*s” to the pipeline %.*s",
                                 STR_ARG(action->query->value), STR_ARG(action->query->name));
-    action->means = action_answer_means(action->query->value);
+    struct str kind = html_text_at(pipeline, "question/kind");
+    for (const struct pipelines_answer *at = NULL; (at = pipelines_next_answer(kind, at)) != NULL;)
+        if (str_is(action->query->value, at->from))
+            action->means = visit_printf(visit, "This answer means: %s.", at->effect).data;
     if (pipeline == NULL)
         return false;
     if (action->means == NULL || !str_eq(action_question_id(visit, pipeline), action->query->id))
-        return refuse(visit, 409, "the pipeline no longer has this question; look at it again");
+        return action__refuse(visit, 409,
+                              "the pipeline no longer has this question; look at it again");
     html(&visit->body, "<p class=\"alert warn\">%.*s</p>",
          STR_ARG(html_text_at(pipeline, "question/text")));
     action->target = visit_printf(visit, "%s/resume", path.data);
-    add_text(action, "{\"from\":", action->query->value);
+    action__add_text(action, "{\"from\":", action->query->value);
     buf_byte(&action->body, '}');
+    return true;
+}
+
+/* `subject` is the snapshot. */
+static bool plan_rewind(struct action *action)
+{
+    struct visit *visit = action->visit;
+    int64_t id = 0;
+    action->what = visit_printf(visit, "Rewind the pipeline %.*s", STR_ARG(action->query->name));
+    action->means =
+        "Its tables and its offsets go back to a snapshot that it has committed, and it "
+        "reads the later messages again. After a rollback, name the current snapshot.";
+    action->asks = "Id of the snapshot";
+    action->target = visit_printf(visit, "%s/rewind", pipeline_path(action).data);
+    if (action->acts && !str_to_i64(str_trim(action->query->subject), &id))
+        return action__refuse(visit, 400,
+                              "the id of a snapshot is a number from the table's history");
+    buf_printf(&action->body, "{\"to-snapshot\":%" PRId64 "}", id);
     return true;
 }
 
@@ -185,13 +174,27 @@ static bool plan(struct action *action)
     static const struct {
         const char *kind;
         bool (*plan)(struct action *action);
-    } kinds[] = {{"grant", plan_grant},     {"revoke", plan_grant},    {"unforbid", plan_grant},
-                 {"restore", plan_restore}, {"compact", plan_compact}, {"pause", plan_pause},
-                 {"resume", plan_pause},    {"retry", plan_retry},     {"answer", plan_answer}};
+    } kinds[] = {{"grant", plan_grant},
+                 {"revoke", plan_grant},
+                 {"unforbid", plan_grant},
+                 {"restore", plan_restore},
+                 {"compact", plan_compact},
+                 {"pause", plan_pause},
+                 {"resume", plan_pause},
+                 {"retry", plan_retry},
+                 {"answer", plan_answer},
+                 {"rewind", plan_rewind},
+                 {"rollback", action__plan_rollback},
+                 {"tag", action__plan_tag},
+                 {"drop-ref", action__plan_drop_ref},
+                 {"create-policy", action__plan_create_policy},
+                 {"attach", action__plan_attach},
+                 {"detach", action__plan_attach},
+                 {"drop-policy", action__plan_drop_policy}};
     for (size_t i = 0; i < COUNTOF(kinds); i++)
         if (str_is(action->query->kind, kinds[i].kind))
             return kinds[i].plan(action);
-    return refuse(action->visit, 404, "the console has no such action");
+    return action__refuse(action->visit, 404, "the console has no such action");
 }
 
 static void write_confirmation(const struct action *action)
@@ -210,7 +213,11 @@ static void write_confirmation(const struct action *action)
          "action=\"/console/act\"><p><strong>%.*s?</strong></p><p>%s</p>",
          STR_ARG(action->what), action->means);
     for (size_t i = 0; i < COUNTOF(fields); i++)
-        frame_hidden(out, fields[i].key, fields[i].value);
+        if (action->asks == NULL || strcmp(fields[i].key, "subject") != 0)
+            frame_hidden(out, fields[i].key, fields[i].value);
+    if (action->asks != NULL)
+        html(out, "<p><label>%s <input name=\"subject\" required value=\"%.*s\"></label></p>",
+             action->asks, STR_ARG(query->subject));
     html(out,
          "<p class=\"actions\"><button>Confirm</button><a class=\"button\" "
          "href=\"%.*s\">Cancel</a></p></form>",
@@ -221,11 +228,12 @@ static bool act(struct action *action)
 {
     struct visit *visit = action->visit;
     if (visit->proof.size == 0 || !digest_secrets_equal(visit->proof, action->query->proof))
-        return refuse(visit, 403,
-                      "nothing was done: the form is not from this login; open the page again");
+        return action__refuse(
+            visit, 403, "nothing was done: the form is not from this login; open the page again");
     if (action->body.failed != STATUS_OK)
-        return refuse(visit, 503, "nothing was done: the node lacks memory");
-    const struct json *answer = visit_change(visit, action->target, buf_view(&action->body));
+        return action__refuse(visit, 503, "nothing was done: the node lacks memory");
+    const struct json *answer =
+        visit_change(visit, action->method, action->target, buf_view(&action->body));
     if (answer == NULL && visit->refusal_code >= 500)
         visit->refusal =
             visit_printf(visit, "%.*s. It may have been done; look before you repeat it.",
@@ -241,8 +249,8 @@ static bool act(struct action *action)
 
 void action_page(struct visit *visit)
 {
-    struct action action = {.visit = visit, .query = &visit->query};
     bool acts = visit->exchange->method == HTTP_METHOD_POST;
+    struct action action = {visit, &visit->query, acts, .method = HTTP_METHOD_POST};
     buf_init(&action.body, visit->arena, BODY_BYTES_MAX);
     visit->title = STR("Please confirm");
     if (!plan(&action) || (acts && !act(&action))) {

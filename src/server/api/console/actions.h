@@ -12,5 +12,3 @@
 void action_page(struct visit *visit);
 /* Identifies a pipeline's question, so that an answer reaches no later one. */
 struct str action_question_id(struct visit *visit, const struct json *pipeline);
-/* What an answer to a pipeline's question does; NULL: it is none. */
-const char *action_answer_means(struct str answer);

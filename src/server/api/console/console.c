@@ -56,6 +56,7 @@ static const struct route {
 } routes[] = {
     {"", page_lake, "", 0},
     {"act", action_page, "-", 0},
+    {"cost", page_lake_costs, "", 0},
     {"cluster", page_cluster, "cluster", 0},
     {"warehouses", page_warehouses, "warehouses", 0},
     {"warehouse", page_warehouse, "warehouses", NEEDS_WAREHOUSE},
@@ -66,6 +67,8 @@ static const struct route {
     {"table/refs", page_refs, "warehouses", NEEDS_OBJECT},
     {"table/files", page_files, "warehouses", NEEDS_OBJECT | READS_STORE},
     {"table/rows", page_rows, "warehouses", NEEDS_OBJECT | READS_STORE},
+    {"table/policies", page_table_policies, "warehouses", NEEDS_OBJECT},
+    {"namespace/policies", page_namespace_policies, "warehouses", NEEDS_NAMESPACE},
     {"view", page_view, "warehouses", NEEDS_OBJECT},
     {"search", page_search, "warehouses", 0},
     {"jobs", page_jobs, "jobs", 0},

@@ -293,6 +293,7 @@ static void write_page_link(struct visit *visit, struct str kind, struct str aft
     write_parameter(out, "type", visit->query.type, &has_any);
     write_parameter(out, "subject", visit->query.subject, &has_any);
     write_parameter(out, "text", visit->query.text, &has_any);
+    write_parameter(out, "sort", visit->query.sort, &has_any);
     write_parameter(out, "kind", kind, &has_any);
     write_parameter(out, "after", after, &has_any);
     html(out, "\">%s</a>", text);

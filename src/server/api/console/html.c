@@ -152,8 +152,8 @@ void html_state(struct buf *out, struct str state)
         tone = "good";
     else if (is_among(state, "paused,delayed,due,behind,overwrite,delete,warning,WARN"))
         tone = "warn";
-    else if (is_among(state,
-                      "parked,blocked,stalled,denied,forbid,down,too old,disk full,critical,ERROR"))
+    else if (is_among(state, "parked,failing,blocked,stalled,denied,forbid,down,too old,disk "
+                             "full,critical,ERROR"))
         tone = "bad";
     html(out, "<span class=\"state %s\">%.*s</span>", tone, STR_ARG(str_cut(state, 64)));
 }
@@ -249,7 +249,9 @@ void html_row(struct html_table *table)
     html(out, "<table><thead><tr>");
     for (const struct html_field *field = table->fields; field->title != NULL; field++)
         html(out, "<th scope=\"col\" class=\"%s\">%s</th>", class_of(field->form), field->title);
-    html(out, "</tr></thead><tbody>\n<tr>");
+    html(out, "</tr></thead><tbody>\n");
+    table->start = out->size;
+    html(out, "<tr>");
 }
 
 void html_cells(struct html_table *table, const struct json *row)
@@ -263,12 +265,39 @@ void html_cells(struct html_table *table, const struct json *row)
     }
 }
 
+/* On a phone each row is a card, whose cells show the titles of their columns. Users' text has no
+ * `<`, so each `<td` begins a cell. */
+static void label_cells(const struct html_table *table)
+{
+    const struct html_field *field = table->fields;
+    struct buf *out = table->out;
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), SIZE_MAX / 2);
+    struct str rest = arena_copy(&arena, str_from_pos(buf_view(out), table->start));
+    out->size = rest.data == NULL ? out->size : table->start;
+    for (ptrdiff_t at; rest.data != NULL && (at = str_find(rest, '<')) >= 0;) {
+        bool is_cell = str_starts(str_from_pos(rest, (size_t)at), STR("<td"));
+        size_t end = (size_t)at + (is_cell ? strlen("<td") : 1);
+        field = str_starts(str_from_pos(rest, (size_t)at), STR("<tr")) ? table->fields : field;
+        buf_str(out, str_slice(rest, 0, end));
+        if (is_cell && field->title != NULL)
+            html(out, " data-label=\"%s\"", field++->title);
+        rest = str_from_pos(rest, end);
+    }
+    if (rest.data != NULL)
+        buf_str(out, rest);
+    arena_deinit(&arena);
+}
+
 void html_table_end(struct html_table *table, const char *if_empty)
 {
-    if (table->rows > 0)
-        html(table->out, "</tr></tbody></table></div>\n");
-    else
+    if (table->rows == 0) {
         html(table->out, "<p class=\"note\">%s</p>\n", if_empty);
+        return;
+    }
+    if (table->out->failed == STATUS_OK)
+        label_cells(table);
+    html(table->out, "</tr></tbody></table></div>\n");
 }
 
 void html_list(struct html_table *table, const struct json *array, const char *if_empty)

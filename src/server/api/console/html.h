@@ -48,6 +48,7 @@ struct html_table {
     const char *label;
     const struct html_field *fields;
     size_t rows;
+    size_t start; /* of its first row in `out` */
 };
 void html_row(struct html_table *table);
 /* The cells of the fields that have a path. */

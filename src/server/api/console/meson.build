@@ -11,4 +11,5 @@ console_sources = [style] + files(
   'actions.c', 'chart.c', 'console.c', 'frame.c', 'html.c', 'login.c', 'page_audit.c',
   'page_catalog.c', 'page_grants.c', 'page_lake.c', 'page_rows.c',
   'page_cluster.c', 'page_files.c', 'page_jobs.c', 'page_pipelines.c', 'page_schema.c',
+  'actions_policies.c', 'actions_versions.c', 'page_policies.c', 'page_sorted.c',
   'page_search.c', 'page_table.c', 'sessions.c', 'visit.c')

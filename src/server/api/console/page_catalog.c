@@ -60,18 +60,24 @@ static const struct listing {
 enum { LIST_NAMESPACES, LIST_TABLES, LIST_HIVE };
 enum { TREE_ROWS = 12, TREE_ROWS_MAX = 300, TREE_LEVELS_MAX = 8 };
 
-/* The figures are left out if loads would ask the store, or have taken too long. */
+/* There is none if a load would ask the store. */
+const struct json *page_listed_snapshot(struct visit *visit, struct str name)
+{
+    if (visit->api->verify_metadata_files)
+        return NULL;
+    const struct json *loaded =
+        visit_get(visit, "/v1/%s/namespaces/%s/tables/%s?snapshots=refs",
+                  visit_encoded(visit, visit->query.warehouse),
+                  visit_levels(visit, &visit->name, visit->name.count), visit_encoded(visit, name));
+    return page_current_snapshot(json_get(loaded, "metadata"));
+}
+
+/* The figures are left out if loads have taken too long. */
 static void write_figures(struct visit *visit, struct html_table *table, struct str name)
 {
     struct visit_scratch scratch;
-    const struct json *loaded = NULL;
     visit_scratch_begin(visit, &scratch);
-    if (!visit->api->verify_metadata_files && !visit_is_late(visit))
-        loaded = visit_get(visit, "/v1/%s/namespaces/%s/tables/%s?snapshots=refs",
-                           visit_encoded(visit, visit->query.warehouse),
-                           visit_levels(visit, &visit->name, visit->name.count),
-                           visit_encoded(visit, name));
-    html_cells(table, page_current_snapshot(json_get(loaded, "metadata")));
+    html_cells(table, visit_is_late(visit) ? NULL : page_listed_snapshot(visit, name));
     visit_scratch_end(visit, &scratch);
 }
 
@@ -130,6 +136,8 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
     size_t room = TREE_ROWS_MAX;
     if (visit->query.kind.size > 0 && !str_is(visit->query.kind, listing->kind))
         return;
+    if (listing == &listings[LIST_TABLES] && page_sorted_tables(visit, &table))
+        return;
     const struct json *answer = ask_list(visit, listing);
     const struct json *list = json_get(
         answer, is_namespace || listing == &listings[LIST_HIVE] ? listing->kind : "identifiers");
@@ -138,6 +146,9 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
     if (answer == NULL || (json_size(list) == 0 && !shows_empty))
         return;
     html(table.out, "<h2>%s</h2>", listing->title);
+    if (listing == &listings[LIST_TABLES] && json_size(list) > 1 &&
+        !visit->api->verify_metadata_files)
+        page_sort_links(visit);
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);) {
         struct str last = html_text_at(item, "name");
         struct str dotted =
@@ -163,11 +174,20 @@ static void write_list(struct visit *visit, const struct listing *listing, bool 
 
 static void write_access_link(struct visit *visit, const char *type)
 {
+    const char *warehouse = visit_encoded(visit, visit->query.warehouse);
+    const char *name = visit_encoded(visit, visit->query.name);
     html(&visit->body,
          "<p class=\"actions\"><a class=\"button\" "
-         "href=\"/console/grants?type=%s&amp;warehouse=%s&amp;name=%s\">Access</a></p>",
-         type, visit_encoded(visit, visit->query.warehouse),
-         visit_encoded(visit, visit->query.name));
+         "href=\"/console/grants?type=%s&amp;warehouse=%s&amp;name=%s\">Access</a>",
+         type, warehouse, name);
+    if (visit->name.count > 0 &&
+        visit_may(visit, "describe",
+                  visit_object(visit, str_from(type), visit->query.warehouse, visit->query.name)))
+        html(&visit->body,
+             "<a class=\"button\" href=\"/console/namespace/policies?warehouse=%s&amp;name=%s\">"
+             "Policies</a>",
+             warehouse, name);
+    html(&visit->body, "</p>");
 }
 
 static void write_dropped(struct visit *visit)

@@ -25,13 +25,18 @@ static void write_task_link(struct visit *visit, int64_t id)
 }
 
 /* The list has only what the visitor may see, and asking it is no refused request. */
-void page_task_link(struct visit *visit, int64_t id)
+static const struct json *find_task(struct visit *visit, int64_t id)
 {
     const struct json *first = json_at(
         json_get(visit_get(visit, "/management/v1/tasks?pageSize=1&pageToken=%" PRId64, id - 1),
                  "tasks"),
         0);
-    if (html_number_at(first, "id") == id)
+    return html_number_at(first, "id") == id ? first : NULL;
+}
+
+void page_task_link(struct visit *visit, int64_t id)
+{
+    if (find_task(visit, id) != NULL)
         write_task_link(visit, id);
     else
         html(&visit->body, "%" PRId64, id);
@@ -76,11 +81,19 @@ static void write_workers(struct visit *visit)
     frame_next(visit, STR("workers"), html_text_at(answer, "next-page-token"), "More workers");
 }
 
-static struct str state_of(const struct json *job)
+static struct str state_of(struct visit *visit, const struct json *job)
 {
+    int64_t last = html_number_at(job, "last-task");
     if (html_flag_at(job, "paused"))
         return STR("paused");
-    return html_text_at(job, "problem").size > 0 ? STR("blocked") : STR("active");
+    if (html_text_at(job, "problem").size > 0)
+        return STR("blocked");
+    const struct json *task = last > 0 ? find_task(visit, last) : NULL;
+    struct str state = html_text_at(task, "state");
+    return str_is(state, "parked") ||
+                   (str_is(state, "delayed") && html_text_at(task, "error").size > 0)
+               ? STR("failing")
+               : STR("active");
 }
 
 void page_jobs(struct visit *visit)
@@ -111,7 +124,7 @@ void page_jobs(struct visit *visit)
         html(table.out, "<td>");
         frame_link(table.out, "job", STR(""), html_text_at(job, "name"), html_text_at(job, "name"));
         html(table.out, "</td><td>");
-        html_state(table.out, state_of(job));
+        html_state(table.out, state_of(visit, job));
         html(table.out, "</td><td>");
         if (html_number_at(job, "last-task") > 0)
             page_task_link(visit, html_number_at(job, "last-task"));
@@ -165,6 +178,8 @@ static void write_tasks(struct visit *visit)
     static const struct html_field fields[] = {{"Task", NULL, AS_TEXT},
                                                {"State", "state", AS_STATE},
                                                {"Kind", "kind", AS_TEXT},
+                                               {"Namespace", "input/namespace", AS_TEXT},
+                                               {"Table", "input/table", AS_TEXT},
                                                {"Job", "definition", AS_TEXT},
                                                {"Attempt", "attempt", AS_COUNT},
                                                {"Created", "created-ms", AS_TIME},

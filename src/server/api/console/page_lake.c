@@ -9,6 +9,8 @@
 #include <inttypes.h>
 
 enum { SHOWN = 6, MILLION = 1000000 };
+/* A report reads the meter of every table, and the conditions must not wait for that. */
+enum { COSTS_WITHIN_MS = 500 };
 
 /* --- conditions --- */
 
@@ -187,6 +189,10 @@ static void write_savings(struct visit *visit, const struct json *report)
         html_cells(&table, saving);
     }
     html_table_end(&table, "No saving is known.");
+    if (table.rows > 0)
+        html(table.out,
+             "<p class=\"note\">These figures are estimates. <code>tarn cost advise</code> "
+             "confirms each one with the dry run of its command.</p>");
 }
 
 void page_cost(struct visit *visit, const struct json *report)
@@ -252,14 +258,35 @@ static void write_dearest(struct visit *visit, const struct json *report)
     html_table_end(&table, "There is no table that you may see.");
 }
 
+static void write_costs(struct visit *visit, int within_ms)
+{
+    const struct json *report =
+        visit_get(visit, "/management/v1/cost?pageSize=%d&within-ms=%d", SHOWN, within_ms);
+    if (html_flag_at(report, "partial")) {
+        html(
+            &visit->body,
+            "<h2>Size and cost</h2><p class=\"actions\"><a class=\"button\" href=\"/console/cost\">"
+            "Sum the costs</a>The lake has more than %s tables, so that takes a few seconds.</p>",
+            words_of_count(html_number_at(report, "total/tables")).text);
+        return;
+    }
+    page_cost(visit, report);
+    if (report != NULL)
+        write_dearest(visit, report);
+}
+
 void page_lake(struct visit *visit)
 {
     visit->title = STR("Lake");
     frame_command(visit, "cost", STR(""), STR(""));
     frame_command(visit, "conditions", STR(""), STR(""));
     write_health(visit);
-    const struct json *report = visit_get(visit, "/management/v1/cost?pageSize=%d", SHOWN);
-    page_cost(visit, report);
-    if (report != NULL)
-        write_dearest(visit, report);
+    write_costs(visit, COSTS_WITHIN_MS);
+}
+
+void page_lake_costs(struct visit *visit)
+{
+    visit->title = STR("Costs of the lake");
+    frame_command(visit, "cost", STR(""), STR(""));
+    write_costs(visit, 0);
 }

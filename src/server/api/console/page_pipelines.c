@@ -5,6 +5,7 @@
 #include "server/api/console/actions.h"
 #include "server/api/console/chart.h"
 #include "server/api/console/pages.h"
+#include "state/pipelines/pipelines.h"
 
 #include <inttypes.h>
 
@@ -15,6 +16,7 @@ struct lags {
     struct chart_bar bars[BARS_MAX];
     size_t count;
     size_t offered;
+    size_t unknown; /* lags that nobody measures now */
 };
 
 static void offer(struct lags *lags, struct chart_bar bar)
@@ -31,11 +33,17 @@ static void offer(struct lags *lags, struct chart_bar bar)
 
 static void write_lags(struct visit *visit, const struct lags *lags, const char *title)
 {
+    if (lags->unknown > 0)
+        html(&visit->body,
+             "<p class=\"note\">Lags that are unknown, because nobody reads the topic now: "
+             "%zu.%s</p>",
+             lags->unknown, lags->count > 0 ? " The picture leaves them out." : "");
     if (lags->count == 0)
         return;
     struct str summary =
         lags->bars[0].value <= 0
-            ? STR("No message waits.")
+            ? (lags->unknown > 0 ? STR("No message waits for the others.")
+                                 : STR("No message waits."))
             : visit_printf(visit, "Most messages wait for %.*s: %s.", STR_ARG(lags->bars[0].label),
                            words_of_count(lags->bars[0].value).text);
     if (lags->offered > lags->count)
@@ -58,6 +66,17 @@ static bool is_lag_unknown(const struct json *pipeline)
     return !is_known && html_number_at(pipeline, "lag") == 0;
 }
 
+/* Of the pipeline itself, or of one of its partitions. */
+static const char *lag_text(struct visit *visit, const struct json *pipeline, const struct json *of)
+{
+    bool is_known = json_bool_or(pipeline, "lag-is-known", true);
+    int64_t lag = html_number_at(of, "lag");
+    return !is_known && lag == 0
+               ? "unknown"
+               : visit_printf(visit, "%s%s", is_known ? "" : "at least ", words_of_count(lag).text)
+                     .data;
+}
+
 /* --- the list --- */
 
 static void write_list(struct visit *visit, struct str warehouse, const struct json *list,
@@ -78,8 +97,11 @@ static void write_list(struct visit *visit, struct str warehouse, const struct j
     size_t at = 0;
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &pipeline); at++) {
         struct str name = html_text_at(pipeline, "name");
-        offer(&lags, (struct chart_bar){name, html_number_at(pipeline, "lag"),
-                                        !str_is(state_of(pipeline), "running")});
+        if (is_lag_unknown(pipeline))
+            lags.unknown++;
+        else
+            offer(&lags, (struct chart_bar){name, html_number_at(pipeline, "lag"),
+                                            !str_is(state_of(pipeline), "running")});
         if (at < range.from || at >= range.to)
             continue;
         html_row(&table);
@@ -87,9 +109,7 @@ static void write_list(struct visit *visit, struct str warehouse, const struct j
         frame_link(table.out, "pipeline", warehouse, name, name);
         html(table.out, "</td><td>");
         html_state(table.out, state_of(pipeline));
-        html(table.out, "</td><td class=\"number\">%s</td>",
-             is_lag_unknown(pipeline) ? "unknown"
-                                      : words_of_count(html_number_at(pipeline, "lag")).text);
+        html(table.out, "</td><td class=\"number\">%s</td>", lag_text(visit, pipeline, pipeline));
         html_cells(&table, pipeline);
     }
     html_table_end(&table, "No pipelines.");
@@ -160,16 +180,18 @@ void page_pipelines(struct visit *visit)
 
 /* --- one pipeline --- */
 
-static void write_partitions(struct visit *visit, const struct json *partitions)
+static void write_partitions(struct visit *visit, const struct json *pipeline)
 {
     static const struct html_field fields[] = {{"Topic", "topic", AS_TEXT},
                                                {"Partition", "partition", AS_COUNT},
                                                {"Next offset", "next", AS_COUNT},
                                                {"End", "end", AS_COUNT},
-                                               {"Lag", "lag", AS_COUNT},
-                                               {"Behind by", "behind-ms", AS_DURATION},
                                                {"Messages/s", "messages-per-s", AS_COUNT},
+                                               {"Lag", NULL, AS_COUNT},
+                                               {"Behind by", NULL, AS_DURATION},
                                                {NULL}};
+    const struct json *partitions = json_get(pipeline, "partitions");
+    bool is_known = json_bool_or(pipeline, "lag-is-known", true);
     struct html_table table = {&visit->body, "Partitions", fields};
     struct frame_range range = frame_range(visit, json_size(partitions), PAGE_ROWS);
     struct lags lags = {.count = 0};
@@ -178,13 +200,22 @@ static void write_partitions(struct visit *visit, const struct json *partitions)
         struct str label = visit_printf(
             visit, "%.*s-%" PRId64, STR_ARG(str_cut(html_text_at(partition, "topic"), TOPIC_SHOWN)),
             html_number_at(partition, "partition"));
-        offer(&lags, (struct chart_bar){label, html_number_at(partition, "lag"), false});
+        if (!is_known && html_number_at(partition, "lag") == 0)
+            lags.unknown++;
+        else
+            offer(&lags, (struct chart_bar){label, html_number_at(partition, "lag"), false});
     }
     html(table.out, "<h2>Partitions</h2>");
     write_lags(visit, &lags, "Lag of partitions, in messages");
     for (size_t i = range.from; i < range.to; i++) {
         html_row(&table);
-        html_cells(&table, json_at(partitions, i));
+        partition = json_at(partitions, i);
+        html_cells(&table, partition);
+        html(table.out, "<td class=\"number\">%s</td><td class=\"number\">",
+             lag_text(visit, pipeline, partition));
+        if (is_known || html_number_at(partition, "lag") > 0)
+            html_value(table.out, json_get(partition, "behind-ms"), AS_DURATION);
+        html(table.out, "</td>");
     }
     html_table_end(&table, "No worker has reported a partition yet.");
     frame_pager(visit, STR(""), range);
@@ -243,19 +274,6 @@ static void write_unfilled(struct buf *out, const struct json *unfilled)
     html_list(&table, unfilled, "No columns.");
 }
 
-/* As in docs/streams.md. */
-static const char *answers_to(struct str question)
-{
-    static const char *const answers[][2] = {
-        {"truncated", "earliest"},           {"topic-changed", "earliest,latest"},
-        {"deletes-missed", "same,earliest"}, {"key-changed", "same"},
-        {"table-changed", "same"},           {"rejected", "same,reject"}};
-    for (size_t i = 0; i < COUNTOF(answers); i++)
-        if (str_is(question, answers[i][0]))
-            return answers[i][1];
-    return "same,earliest,latest";
-}
-
 static void write_actions(struct visit *visit, const struct json *pipeline)
 {
     struct visit_query action = {.warehouse = visit->query.warehouse, .name = visit->query.name};
@@ -269,18 +287,25 @@ static void write_actions(struct visit *visit, const struct json *pipeline)
     }
     action.kind = STR("answer");
     action.id = action_question_id(visit, pipeline);
-    for (struct str rest = str_from(answers_to(html_text_at(pipeline, "question/kind")));
-         str_split(&rest, ',', &action.value);) {
+    struct str kind = html_text_at(pipeline, "question/kind");
+    for (const struct pipelines_answer *at = NULL;
+         (at = pipelines_next_answer(kind, at)) != NULL;) {
+        action.value = str_from(at->from);
         html(&visit->body, "<p class=\"actions\">");
-        frame_action(visit, visit_printf(visit, "Answer %.*s", STR_ARG(action.value)).data,
-                     &action);
-        html(&visit->body, "%s</p>", action_answer_means(action.value));
+        frame_action(visit, visit_printf(visit, "Answer %s", at->from).data, &action);
+        html(&visit->body, "%s</p>", at->effect);
     }
+    if (!str_is(kind, "table-changed"))
+        return;
+    action.kind = STR("rewind");
+    html(&visit->body, "<p class=\"actions\">");
+    frame_action(visit, "Rewind", &action);
+    html(&visit->body, "after a rollback: read the lost rows again</p>");
 }
 
 void page_pipeline(struct visit *visit)
 {
-    static const struct html_field tiles[] = {
+    struct html_field tiles[] = {
         {"Lag", "lag", AS_COUNT},         {"Messages/s", "messages-per-s", AS_COUNT},
         {"Rows", "rows", AS_COUNT},       {"Rejected", "rejected", AS_COUNT},
         {"Commits", "commits", AS_COUNT}, {NULL}};
@@ -304,6 +329,8 @@ void page_pipeline(struct visit *visit)
          str_is(state, "running") ? "good" : (str_is(state, "paused") ? "warn" : "bad"),
          STR_ARG(state), why.size > 0 ? ":" : ".", STR_ARG(why));
     write_actions(visit, pipeline);
+    if (!json_bool_or(pipeline, "lag-is-known", true))
+        tiles[0].title = "Lag, at least";
     html_facts(out, "tiles", pipeline, is_lag_unknown(pipeline) ? tiles + 1 : tiles);
     if (html_number_at(pipeline, "last-commit-ms") > 0)
         html(out, "<p class=\"note\">The last commit was at %s. Its oldest message was %s old.</p>",
@@ -314,7 +341,7 @@ void page_pipeline(struct visit *visit)
              STR_ARG(html_text_at(pipeline, "owner")));
     write_rejections(out, pipeline);
     write_unfilled(out, json_get(pipeline, "unfilled"));
-    write_partitions(visit, json_get(pipeline, "partitions"));
+    write_partitions(visit, pipeline);
     write_tasks(visit, json_get(pipeline, "tasks"));
     html_members(out, "Definition", json_get(pipeline, "definition"));
 }

@@ -7,6 +7,7 @@
  */
 #include "server/api/console/pages.h"
 
+enum { LONG_BYTES = 30 };
 enum { COLUMNS_MAX = 200 };
 
 static void write_rows(struct visit *visit, const struct json *sample)
@@ -22,7 +23,11 @@ static void write_rows(struct visit *visit, const struct json *sample)
         struct json_iter cells = json_iter(row);
         html_row(&table);
         for (size_t i = 0; i < COLUMNS_MAX && json_next(&cells, &name, &value); i++) {
-            html(table.out, json_is_null(value) ? "<td class=\"note\">null" : "<td>");
+            struct str text = STR("");
+            (void)json_as_str(value, &text);
+            html(table.out, json_is_null(value) ? "<td class=\"note\">null"
+                            : text.size > LONG_BYTES || json_size(value) > 0 ? "<td class=\"long\">"
+                                                                             : "<td>");
             html_value(table.out, value, AS_TEXT);
             html(table.out, "</td>");
         }

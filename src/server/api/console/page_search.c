@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * page_search.c - finds namespaces, tables and views by name, as `tarn find` does.
+ * page_search.c - finds namespaces, tables and views by name, as `tarn find` does, or columns.
  *
  * It walks the API's lists, which have only what the visitor may see. The walk ends with a full
  * page or at the visit's deadline. A further page walks again, and skips the earlier matches.
  */
 #include "server/api/console/pages.h"
+#include "table/schema/schema.h"
 
 #include <fnmatch.h>
 
@@ -17,6 +18,7 @@ struct search {
     struct html_table table;
     struct str pattern; /* in small letters, with a NUL behind it */
     bool is_glob;
+    bool wants_columns;
     uint64_t skip;
     uint64_t matches;
     struct str warehouse;
@@ -57,10 +59,71 @@ static bool goes_on(struct search *search)
     return !is_full(search) && !is_late;
 }
 
+static bool is_shown(struct search *search, struct str dotted, struct str last)
+{
+    return matches(search, dotted, last) && search->matches++ >= search->skip && !is_full(search);
+}
+
+static void offer_column(struct search *search, struct str table, struct str name, struct str last,
+                         struct str type)
+{
+    struct buf *out = search->table.out;
+    if (!is_shown(search, name, last))
+        return;
+    html_row(&search->table);
+    html(out, "<td>");
+    frame_link(out, "table/schema", search->warehouse, table, table);
+    html(out, "</td><td><strong>%.*s</strong></td><td><code>%.*s</code></td><td>%.*s</td>",
+         STR_ARG(name), STR_ARG(type), STR_ARG(search->warehouse));
+}
+
+static void offer_columns_of(struct search *search, struct str table, const struct json *loaded)
+{
+    const struct json *metadata = json_get(loaded, "metadata"), *column;
+    const struct json *current = page_item(json_get(metadata, "schemas"), "schema-id",
+                                           html_number_at(metadata, "current-schema-id"));
+    struct schema *schema = NULL;
+    if (current != NULL && !is_ok(schema_parse(search->visit->arena, current, NULL, &schema)))
+        search->is_incomplete = true;
+    for (size_t i = 0; schema != NULL && i < schema_field_count(schema); i++) {
+        const struct schema_field *field = schema_field_at(schema, i);
+        if (field->json != NULL)
+            offer_column(search, table, field->full_name, field->name, field->type_text);
+    }
+    for (int i = 0; i < 2; i++) {
+        struct json_iter iter = json_iter(
+            html_member_at(loaded, i == 0 ? "hive-table/columns" : "hive-table/partition-keys"));
+        while (json_next(&iter, NULL, &column))
+            offer_column(search, table, html_text_at(column, "name"), html_text_at(column, "name"),
+                         html_text_at(column, "type"));
+    }
+}
+
+static void offer_columns(struct search *search, const struct json *item)
+{
+    struct visit *visit = search->visit;
+    struct visit_scratch scratch;
+    struct name namespace;
+    if (!goes_on(search) || !is_ok(name_read(json_get(item, "namespace"), NULL, &namespace)))
+        return;
+    visit_scratch_begin(visit, &scratch);
+    struct str last = html_text_at(item, "name");
+    struct str table = visit_dotted(visit, json_get(item, "namespace"), last);
+    if (visit_may(visit, "describe", visit_object(visit, STR("table"), search->warehouse, table))) {
+        const struct json *loaded =
+            visit_get(visit, "/v1/%s/namespaces/%s/tables/%s?snapshots=refs&x-hive=true",
+                      visit_encoded(visit, search->warehouse),
+                      visit_levels(visit, &namespace, namespace.count), visit_encoded(visit, last));
+        search->is_incomplete |= loaded == NULL;
+        offer_columns_of(search, table, loaded);
+    }
+    visit_scratch_end(visit, &scratch);
+}
+
 static void offer(struct search *search, const char *kind, struct str dotted, struct str last)
 {
     struct buf *out = search->table.out;
-    if (!matches(search, dotted, last) || search->matches++ < search->skip || is_full(search))
+    if (search->wants_columns || !is_shown(search, dotted, last))
         return;
     html_row(&search->table);
     html(out, "<td>");
@@ -75,7 +138,9 @@ static void take_item(struct search *search, const char *kind, const struct json
 {
     struct visit *visit = search->visit;
     struct name name;
-    if (!json_is(item, JSON_ARRAY)) {
+    if (!json_is(item, JSON_ARRAY) && search->wants_columns) {
+        offer_columns(search, item);
+    } else if (!json_is(item, JSON_ARRAY)) {
         struct str last = html_text_at(item, "name");
         offer(search, kind, visit_dotted(visit, json_get(item, "namespace"), last), last);
     } else if (is_ok(name_read(item, NULL, &name)) && name.count > 0) {
@@ -120,12 +185,20 @@ static void walk_warehouse(struct search *search, struct str warehouse)
 {
     search->warehouse = warehouse;
     buf_clear(&search->waiting);
-    walk_list(search, "namespace", STR(""));
+    struct visit *visit = search->visit;
+    struct name scope;
+    if (visit->query.subject.size == 0) {
+        walk_list(search, "namespace", STR(""));
+    } else if (is_ok(name_parse(visit->arena, visit->query.subject, NULL, &scope))) {
+        struct str levels = str_from(visit_levels(visit, &scope, scope.count));
+        buf_append(&search->waiting, &levels, sizeof(levels));
+    }
     for (size_t i = 0; i < BUF_COUNT(search->waiting, struct str) && goes_on(search); i++) {
         struct str levels = BUF_ITEMS(search->waiting, struct str)[i];
         walk_list(search, "table", levels);
         walk_list(search, "hive", levels);
-        walk_list(search, "view", levels);
+        if (!search->wants_columns)
+            walk_list(search, "view", levels);
         walk_list(search, "namespace", levels);
     }
     search->is_incomplete |= search->waiting.failed != STATUS_OK;
@@ -145,17 +218,30 @@ static void write_form(struct visit *visit, const struct json *warehouses)
         html(out, "<option%s>%.*s</option>",
              str_eq(html_text_at(item, "name"), visit->query.warehouse) ? " selected" : "",
              STR_ARG(html_text_at(item, "name")));
-    html(out, "</select></label><button>Search</button></form>");
+    html(out,
+         "</select></label><label>Namespace<input name=\"subject\" value=\"%.*s\" "
+         "placeholder=\"All\"></label><label>Look for<select name=\"type\"><option "
+         "value=\"\">tables and "
+         "views</option><option value=\"column\"%s>columns</option></select></label>"
+         "<button>Search</button></form>",
+         STR_ARG(visit->query.subject), str_is(visit->query.type, "column") ? " selected" : "");
 }
 
 void page_search(struct visit *visit)
 {
     static const struct html_field fields[] = {
         {"Name", NULL, AS_TEXT}, {"Kind", NULL, AS_TEXT}, {"Warehouse", NULL, AS_TEXT}, {NULL}};
+    static const struct html_field of_columns[] = {{"Table", NULL, AS_TEXT},
+                                                   {"Column", NULL, AS_TEXT},
+                                                   {"Type", NULL, AS_TEXT},
+                                                   {"Warehouse", NULL, AS_TEXT},
+                                                   {NULL}};
+    bool wants_columns = str_is(visit->query.type, "column");
     struct str wanted = str_cut(visit->query.q, PATTERN_BYTES_MAX);
     struct search search = {.visit = visit,
                             .arena = visit->arena,
-                            .table = {&visit->body, "Matches", fields},
+                            .table = {&visit->body, "Matches", wants_columns ? of_columns : fields},
+                            .wants_columns = wants_columns,
                             .pattern = lowered(visit, wanted),
                             .is_glob = str_find(wanted, '*') >= 0 || str_find(wanted, '?') >= 0};
     const struct json *warehouses =
@@ -175,14 +261,17 @@ void page_search(struct visit *visit)
         struct str name = html_text_at(item, "name");
         if (visit->query.warehouse.size > 0 && !str_eq(name, visit->query.warehouse))
             continue;
-        if (walked++ < COMMANDS_MAX)
+        if (walked++ < COMMANDS_MAX && !wants_columns)
             frame_command(visit, "find", name, wanted.size > 0 ? wanted : STR("*"));
         walk_warehouse(&search, name);
     }
     html_table_end(&search.table, "Nothing that you may see has such a name.");
     if (search.is_incomplete)
-        html(&visit->body, "<p class=\"alert warn\">The search did not reach every namespace. "
-                           "Choose a warehouse, or run the command.</p>");
+        html(&visit->body,
+             "<p class=\"alert warn\">The search did not reach every namespace. "
+             "%s</p>",
+             wants_columns ? "Choose a warehouse, or a namespace of it."
+                           : "Choose a warehouse, or run the command.");
     if (is_full(&search))
         frame_next(visit, STR(""), visit_printf(visit, "%zu", (size_t)search.skip + PAGE_ROWS),
                    "More matches");

@@ -8,6 +8,8 @@
 #include "server/api/console/pages.h"
 #include "table/iceberg/history.h"
 
+#include <inttypes.h>
+
 const struct json *page_item(const struct json *array, const char *key, int64_t id)
 {
     const struct json *item;
@@ -34,6 +36,7 @@ void page_table_tabs(struct visit *visit)
                                           {"/console/table/refs", "Branches and tags"},
                                           {"/console/table/files", "Files and health"},
                                           {"/console/table/rows", "Rows"},
+                                          {"/console/table/policies", "Policies"},
                                           {"/console/grants", "Access"}};
     const char *warehouse = visit_encoded(visit, visit->query.warehouse);
     const char *name = visit_encoded(visit, visit->query.name);
@@ -218,25 +221,60 @@ void page_table(struct visit *visit)
 
 /* --- history --- */
 
+static void write_snapshot(struct visit *visit, struct html_table *table,
+                           const struct history_entry *entry, const struct json *committer)
+{
+    struct str state = table_history_state(entry, visit->arena);
+    struct buf *out = table->out;
+    html_row(table);
+    html(out, "<td>");
+    if (state.size > 0)
+        html(out, "<strong>%.*s</strong>", STR_ARG(state));
+    if (entry->restored_ms != 0 && html_text_at(committer, "restored-by").size > 0)
+        html(out, " by %.*s", STR_ARG(html_text_at(committer, "restored-by")));
+    if (entry->refs.size > 0)
+        html(out, "<div>%.*s</div>", STR_ARG(entry->refs));
+    html(out, "</td><td>%.*s", STR_ARG(html_text_at(committer, "user")));
+    struct str engine = table_history_engine(entry, visit->arena);
+    if (engine.size > 0)
+        html(out, "<div class=\"note\">%.*s</div>", STR_ARG(engine));
+    html(out, "</td>");
+    html_cells(table, entry->snapshot);
+}
+
+static void write_snapshot_actions(struct visit *visit, const struct history_entry *entry,
+                                   const struct history_entry *head)
+{
+    struct visit_query action = {.kind = STR("tag"),
+                                 .warehouse = visit->query.warehouse,
+                                 .name = visit->query.name,
+                                 .value = visit_printf(visit, "%" PRId64, entry->id)};
+    frame_action(visit, "Tag", &action);
+    if (head == NULL || head == entry)
+        return;
+    action.kind = STR("rollback");
+    action.id = visit_printf(visit, "%" PRId64, head->id);
+    html(&visit->body, " ");
+    frame_action(visit, entry->place == HISTORY_ANCESTOR ? "Roll back" : "Make current", &action);
+}
+
 void page_history(struct visit *visit)
 {
-    static const struct html_field fields[] = {
-        {"State", NULL, AS_TEXT},
-        {"Branches and tags", NULL, AS_TEXT},
-        {"Engine", NULL, AS_TEXT},
-        {"Time", "timestamp-ms", AS_TIME},
-        {"Operation", "summary/operation", AS_STATE},
-        {"Snapshot", "snapshot-id", AS_CODE},
-        {"Parent", "parent-snapshot-id", AS_CODE},
-        {"Added rows", "summary/added-records", AS_COUNT},
-        {"Removed rows", "summary/deleted-records", AS_COUNT},
-        {"Rows", "summary/total-records", AS_COUNT},
-        {"Files", "summary/total-data-files", AS_COUNT},
-        {"Size", "summary/total-files-size", AS_BYTES},
-        {NULL}};
+    static const struct html_field fields[] = {{"State", NULL, AS_TEXT},
+                                               {"Writer", NULL, AS_TEXT},
+                                               {"Time", "timestamp-ms", AS_TIME},
+                                               {"Operation", "summary/operation", AS_STATE},
+                                               {"Snapshot", "snapshot-id", AS_CODE},
+                                               {"Added", "summary/added-records", AS_COUNT},
+                                               {"Removed", "summary/deleted-records", AS_COUNT},
+                                               {"Rows", "summary/total-records", AS_COUNT},
+                                               {"Size", "summary/total-files-size", AS_BYTES},
+                                               {"Actions", NULL, AS_TEXT},
+                                               {NULL}};
     struct html_table table = {&visit->body, "Snapshots, newest first", fields};
     const struct json *metadata = page_table_open(visit, true);
     struct table_history history;
+    struct buf ids;
     frame_command(visit, "table history", visit->query.warehouse, visit->query.name);
     if (metadata == NULL)
         return;
@@ -245,13 +283,20 @@ void page_history(struct visit *visit)
         return;
     }
     struct frame_range range = frame_range(visit, history.count, PAGE_ROWS);
+    const char *path = visit_object_path(visit, "/management/v1/warehouse", "tables", &visit->name);
+    bool may_write = visit_may_here(visit, "write");
+    buf_init(&ids, visit->arena, VISIT_BYTES_MAX);
+    table_history_write_ids(&history, history.count - range.from, range.to - range.from, &ids);
+    const struct json *committers =
+        json_get(visit_post(visit, visit_printf(visit, "%s/committers", path), buf_view(&ids)),
+                 "committers");
     for (size_t i = range.from; i < range.to; i++) {
         const struct history_entry *entry = &history.entries[history.count - 1 - i];
-        html_row(&table);
-        html(table.out, "<td><strong>%.*s</strong></td><td>%.*s</td><td>%.*s</td>",
-             STR_ARG(table_history_state(entry, visit->arena)), STR_ARG(entry->refs),
-             STR_ARG(table_history_engine(entry, visit->arena)));
-        html_cells(&table, entry->snapshot);
+        write_snapshot(visit, &table, entry, json_at(committers, i - range.from));
+        html(table.out, "<td>");
+        if (may_write)
+            write_snapshot_actions(visit, entry, table_history_of_ref(&history, STR("main")));
+        html(table.out, "</td>");
     }
     html_table_end(&table, "The table has no snapshot yet.");
     frame_pager(visit, STR(""), range);
@@ -267,6 +312,7 @@ void page_refs(struct visit *visit)
         {"Ends after", "max-ref-age-ms", AS_DURATION},
         {"Keeps snapshots for", "max-snapshot-age-ms", AS_DURATION},
         {"Keeps at least", "min-snapshots-to-keep", AS_COUNT},
+        {"Action", NULL, AS_TEXT},
         {NULL}};
     struct html_table table = {&visit->body, "Branches and tags", fields};
     const struct json *metadata = page_table_open(visit, false);
@@ -277,6 +323,7 @@ void page_refs(struct visit *visit)
     frame_command(visit, "table refs", visit->query.warehouse, visit->query.name);
     if (metadata == NULL)
         return;
+    bool may_write = visit_may_here(visit, "write");
     for (size_t i = 0; i < range.to && json_next(&iter, &name, &ref); i++) {
         if (i < range.from)
             continue;
@@ -287,6 +334,17 @@ void page_refs(struct visit *visit)
         html_value(table.out, json_get(snapshot, "timestamp-ms"), AS_TIME);
         html(table.out, "</td>");
         html_cells(&table, ref);
+        html(table.out, "<td>");
+        if (may_write && !str_is(name, "main"))
+            frame_action(
+                visit, "Drop",
+                &(struct visit_query){
+                    .kind = STR("drop-ref"),
+                    .warehouse = visit->query.warehouse,
+                    .name = visit->query.name,
+                    .subject = name,
+                    .id = visit_printf(visit, "%" PRId64, html_number_at(ref, "snapshot-id"))});
+        html(table.out, "</td>");
     }
     html_table_end(&table, "The table has no branch and no tag yet.");
     frame_pager(visit, STR(""), range);

@@ -7,6 +7,7 @@
 
 /* page_lake.c */
 void page_lake(struct visit *visit);
+void page_lake_costs(struct visit *visit);
 void page_cost(struct visit *visit, const struct json *report); /* NULL: it was refused */
 size_t page_count_conditions(const struct json *answer, const char *severity);
 /* page_cluster.c */
@@ -16,6 +17,15 @@ void page_warehouses(struct visit *visit);
 void page_warehouse(struct visit *visit);
 void page_namespace(struct visit *visit);
 void page_view(struct visit *visit);
+/* The current snapshot of a table in the page's namespace; NULL: none, or it cannot be loaded. */
+const struct json *page_listed_snapshot(struct visit *visit, struct str name);
+/* page_sorted.c */
+void page_sort_links(struct visit *visit);
+/* Writes the whole section. False: the parameter `sort` asks for the order of names. */
+bool page_sorted_tables(struct visit *visit, struct html_table *table);
+/* page_policies.c */
+void page_table_policies(struct visit *visit);
+void page_namespace_policies(struct visit *visit);
 /* page_table.c */
 void page_table(struct visit *visit);
 void page_history(struct visit *visit);

@@ -19,14 +19,23 @@ static struct str *parameter_of(struct visit_query *query, struct str key)
     const struct {
         const char *key;
         struct str *value;
-    } all[] = {{"warehouse", &query->warehouse}, {"name", &query->name},
-               {"kind", &query->kind},           {"q", &query->q},
-               {"after", &query->after},         {"token", &query->token},
-               {"next", &query->next},           {"text", &query->text},
-               {"subject", &query->subject},     {"type", &query->type},
-               {"value", &query->value},         {"id", &query->id},
-               {"proof", &query->proof},         {"code", &query->code},
-               {"state", &query->state},         {"error", &query->problem}};
+    } all[] = {{"warehouse", &query->warehouse},
+               {"name", &query->name},
+               {"kind", &query->kind},
+               {"q", &query->q},
+               {"after", &query->after},
+               {"token", &query->token},
+               {"next", &query->next},
+               {"text", &query->text},
+               {"subject", &query->subject},
+               {"type", &query->type},
+               {"value", &query->value},
+               {"id", &query->id},
+               {"proof", &query->proof},
+               {"code", &query->code},
+               {"state", &query->state},
+               {"error", &query->problem},
+               {"sort", &query->sort}};
     for (size_t i = 0; i < COUNTOF(all); i++)
         if (str_is(key, all[i].key))
             return all[i].value;
@@ -37,7 +46,7 @@ status visit_query_read(struct str text, struct arena *arena, struct diag *diag,
                         struct visit_query *out)
 {
     const struct str none = {"", 0};
-    struct visit_query query = {none, none, none, none, none, none, none, none,
+    struct visit_query query = {none, none, none, none, none, none, none, none, none,
                                 none, none, none, none, none, none, none, none};
     *out = query;
     if (text.size > PARAMETER_BYTES_MAX)
@@ -226,9 +235,10 @@ const struct json *visit_post(struct visit *visit, struct str target, struct str
     return ask(visit, HTTP_METHOD_POST, target, body, false);
 }
 
-const struct json *visit_change(struct visit *visit, struct str target, struct str body)
+const struct json *visit_change(struct visit *visit, enum http_method method, struct str target,
+                                struct str body)
 {
-    return ask(visit, HTTP_METHOD_POST, target, body, true);
+    return ask(visit, method, target, body, true);
 }
 
 bool visit_matches(struct visit *visit, const struct json *item)

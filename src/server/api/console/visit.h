@@ -29,6 +29,7 @@ struct visit_query {
     struct str value, id;            /* of an action: privileges or an answer; what it is about */
     struct str proof;                /* of a form */
     struct str code, state, problem; /* from an identity provider */
+    struct str sort;                 /* the order of a list */
 };
 /* Reads a query or the body of a form. INVALID. */
 status visit_query_read(struct str text, struct arena *arena, struct diag *diag,
@@ -81,7 +82,8 @@ TN_PRINTF(2, 3) const struct json *visit_get(struct visit *visit, const char *fo
 /* Only for routes that read. */
 const struct json *visit_post(struct visit *visit, struct str target, struct str body);
 /* Only for actions.c. An answer without a body is an empty object. */
-const struct json *visit_change(struct visit *visit, struct str target, struct str body);
+const struct json *visit_change(struct visit *visit, enum http_method method, struct str target,
+                                struct str body);
 bool visit_is_late(const struct visit *visit);
 /* Whether the JSON has the parameter `text`, in any letter case. */
 bool visit_matches(struct visit *visit, const struct json *item);
