@@ -52,7 +52,7 @@ def test_a_leader_whose_disk_is_full_hands_over(group):
         for each in nodes:
             make_namespace(each, f"at_{each.name}")
         health = group.tarn("cluster", "health", node=nodes[1])
-        expect("n1:up(disk full)" in health and " healthy " in health, health)
+        expect("n1:up(disk full)" in health and " degraded " in health, health)
         os.remove(path)
         until(lambda: not nodes[1].member("n1")["disk-full"], "it has room again")
     finally:

@@ -56,7 +56,7 @@ def test_health_is_watched(group):
         try:
             line([" healthy ", f"leader {leader.name}", f"{followers[0].name}:up"], "all are up")
             followers[0].kill()
-            line([" healthy ", f"{followers[0].name}:DOWN"], "one is down")
+            line([" degraded ", f"{followers[0].name}:DOWN"], "one is down")
             followers[1].kill()
             line(["UNHEALTHY", f"{followers[1].name}:DOWN"], "two are down")
             for each in followers:

@@ -66,5 +66,6 @@ def machine_file(folder: str, cpus: list[int]) -> pathlib.Path:
         f'<object type="NUMANode" os_index="0" gp_index="2" {sets(*cpus)}/>{packages}</object>'
         '<distances2hetero nbobjs="4" kind="25" name="NVLinkBandwidth">'
         f'<indexes length="{len(indexes)}">{indexes}</indexes>'
-        f'<u64values length="{len(values)}">{values}</u64values></distances2hetero></topology>\n')
+        f'<u64values length="{len(values)}">{values}</u64values></distances2hetero></topology>\n',
+        encoding="utf-8-sig", newline="\r\n")  # as an editor on Windows saves it
     return path

@@ -85,7 +85,7 @@ static void tell_finding(struct cli *cli, const struct analysis *analysis, size_
         line(cli, "cause:",
              arena_printf(cli->arena, "may be finding %td",
                           finding->cause - analysis->findings + 1));
-    line(cli, "fix:", str_from(facts->advice));
+    line(cli, "fix:", finding_advice(finding, cli->arena));
     fprintf(cli->out, "   %-10sdocs/%s\n\n", "see:", finding_page(finding));
 }
 

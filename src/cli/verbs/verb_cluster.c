@@ -387,6 +387,16 @@ static bool is_healthy(const struct json *group)
            !json_bool_or(group, "diverged", false) && !has_too_old(group);
 }
 
+static const char *health_of(const struct json *group)
+{
+    bool has_trouble = json_u64_or(group, "warnings", 0) > 0;
+    const struct json *member;
+    for (struct json_iter iter = json_iter(json_get(group, "members"));
+         json_next(&iter, NULL, &member);)
+        has_trouble |= trouble_of(member) != NULL;
+    return !is_healthy(group) ? "UNHEALTHY" : has_trouble ? "degraded" : "healthy";
+}
+
 static void print_health(struct cli *cli, const struct json *group)
 {
     struct json_iter iter = json_iter(json_get(group, "members"));
@@ -395,8 +405,7 @@ static void print_health(struct cli *cli, const struct json *group)
     time_t now = (time_t)(cli->env->ops->wall_ns(cli->env) / 1000000000);
     struct tm local;
     (void)strftime(clock, sizeof(clock), "%H:%M:%S", localtime_r(&now, &local));
-    fprintf(cli->out, "%s  %s  leader %.*s  term %llu  commit %llu ", clock,
-            is_healthy(group) ? "healthy" : "UNHEALTHY",
+    fprintf(cli->out, "%s  %s  leader %.*s  term %llu  commit %llu ", clock, health_of(group),
             STR_ARG(leader_of(group).size > 0 ? leader_of(group) : STR("none")),
             (unsigned long long)json_u64_or(group, "term", 0),
             (unsigned long long)json_u64_or(group, "commit-index", 0));
@@ -407,6 +416,9 @@ static void print_health(struct cli *cli, const struct json *group)
         if (trouble != NULL && (up || json_bool_or(member, "too-old", false)))
             fprintf(cli->out, "(%s)", trouble);
     }
+    if (json_u64_or(group, "warnings", 0) > 0)
+        fprintf(cli->out, "  warnings: %llu, see `tarn conditions`",
+                (unsigned long long)json_u64_or(group, "warnings", 0));
     fputc('\n', cli->out);
     (void)fflush(cli->out);
 }

@@ -19,7 +19,7 @@ enum { LINK_MB = 25000, FILE_BYTES_MAX = 64 << 20 };
 #define CALLS(X)                                                                                   \
     X(topology_init)                                                                               \
     X(topology_set_io_types_filter)                                                                \
-    X(topology_set_xml)                                                                            \
+    X(topology_set_xmlbuffer)                                                                      \
     X(topology_load)                                                                               \
     X(topology_destroy)                                                                            \
     X(get_obj_by_depth)                                                                            \
@@ -201,14 +201,35 @@ static void read_links(const struct look *look)
         look->distances_release(look->topology, links);
 }
 
+/* hwloc's own parser takes neither the line ends of Windows nor a byte order mark. */
+static bool load_file(struct look *look, const char *path, size_t bytes)
+{
+    char *text = mem_zalloc(bytes + 1);
+    FILE *file = text == NULL ? NULL : fopen(path, "rbe");
+    size_t size = file == NULL ? 0 : fread(text, 1, bytes, file), kept = 0;
+    if (file != NULL)
+        (void)fclose(file);
+    for (size_t i = str_starts((struct str){text, size}, STR("\xef\xbb\xbf")) ? 3 : 0; i < size;
+         i++)
+        if (text[i] != '\r')
+            text[kept++] = text[i];
+    if (kept > 0)
+        text[kept] = '\0';
+    bool is_loaded = kept > 0 &&
+                     look->topology_set_xmlbuffer(look->topology, text, (int)kept + 1) == 0 &&
+                     look->topology_load(look->topology) == 0;
+    mem_free(text);
+    return is_loaded;
+}
+
 static status read_topology(struct look *look, const char *file, struct diag *diag)
 {
     struct stat about;
     if (file != NULL && (stat(file, &about) != 0 || about.st_size > FILE_BYTES_MAX))
         return FAIL(diag, USAGE, "--topology: '%s' is no file of at most 64 MiB", file);
     (void)look->topology_set_io_types_filter(look->topology, HWLOC_TYPE_FILTER_KEEP_IMPORTANT);
-    if ((file != NULL && look->topology_set_xml(look->topology, file) != 0) ||
-        look->topology_load(look->topology) != 0)
+    if (file != NULL ? !load_file(look, file, (size_t)about.st_size)
+                     : look->topology_load(look->topology) != 0)
         return FAIL(diag, USAGE,
                     "hwloc cannot read %s. It needs the XML of `lstopo --of xml`; give a newer "
                     "lstopo `--export-xml-flags v2`",

@@ -181,6 +181,50 @@ const char *finding_page(const struct finding *finding)
     return page == NULL ? "conditions.md#kinds" : page;
 }
 
+/* Other names would need quotes in a shell, so their placeholder stays. */
+static bool is_plain_word(struct str word)
+{
+    for (size_t i = 0; i < word.size; i++)
+        if (!char_is_alphanumeric(word.data[i]) &&
+            (i == 0 || str_find(STR("._-"), word.data[i]) < 0))
+            return false;
+    return word.size > 0;
+}
+
+/* What the placeholder at the start of `text` stands for; empty: there is none, or it is
+ * unknown. */
+static struct str value_of(const struct finding *finding, struct str text, struct arena *arena)
+{
+    struct str name = finding->subject, first = STR(""), id = STR("");
+    if (str_starts(text, STR(" ID`")) && finding->evidence_count > 0) {
+        struct str rest = finding->evidence[0];
+        bool has_id =
+            str_split(&rest, ' ', &first) && str_is(first, "task") && str_split(&rest, ' ', &id);
+        return has_id && is_plain_word(id) ? id : STR("");
+    }
+    if (!str_starts(text, STR(" NAME`")))
+        return STR("");
+    if (condition_facts(finding->kind)->scope != SCOPE_WAREHOUSE)
+        return is_plain_word(name) ? name : STR("");
+    return str_split(&name, '/', &first) && is_plain_word(first) && is_plain_word(name)
+               ? arena_printf(arena, "%.*s --warehouse %.*s", STR_ARG(name), STR_ARG(first))
+               : STR("");
+}
+
+struct str finding_advice(const struct finding *finding, struct arena *arena)
+{
+    struct str advice = str_from(condition_facts(finding->kind)->advice);
+    struct buf text;
+    buf_init(&text, arena, SIZE_MAX);
+    for (struct str rest = advice; rest.size > 0;) {
+        struct str value = value_of(finding, rest, arena);
+        buf_byte(&text, rest.data[0]);
+        buf_str(&text, value);
+        rest = str_from_pos(rest, value.size > 0 ? (size_t)str_find(rest, '`') : 1);
+    }
+    return text.failed == STATUS_OK ? buf_view(&text) : advice;
+}
+
 void finding_write(struct json_writer *w, const struct finding *finding,
                    const struct finding *first)
 {
@@ -193,7 +237,7 @@ void finding_write(struct json_writer *w, const struct finding *finding,
         write_time(w, "until", finding->until_ms);
     if (finding->cause != NULL)
         jw_put_i64(w, "symptom-of", finding->cause - first);
-    write_text(w, "advice", str_from(facts->advice));
+    write_text(w, "advice", finding_advice(finding, w->buf->arena));
     write_text(w, "page", arena_printf(w->buf->arena, "docs/%s", finding_page(finding)));
     jw_end(w);
 }

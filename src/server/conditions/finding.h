@@ -48,3 +48,5 @@ void finding_write(struct json_writer *w, const struct finding *finding,
                    const struct finding *first);
 /* Its page below docs/. */
 const char *finding_page(const struct finding *finding);
+/* The advice of its kind, with its own names and ids in the commands. */
+struct str finding_advice(const struct finding *finding, struct arena *arena);

@@ -109,7 +109,18 @@ static void write_digest(struct json_writer *w, uint64_t high, uint64_t low)
     jw_put_cstr(w, "digest", digest);
 }
 
-static void write_status(struct json_writer *w, const struct node_status *node)
+static size_t count_warnings(const struct admin *admin, struct arena *arena)
+{
+    struct buf all;
+    size_t count = 0;
+    board_read_all(admin->api->board, arena, &all);
+    for (size_t i = 0; i < BUF_COUNT(all, struct finding); i++)
+        count +=
+            condition_facts(BUF_ITEMS(all, struct finding)[i].kind)->severity != SEVERITY_NOTICE;
+    return count;
+}
+
+static void write_status(struct json_writer *w, const struct node_status *node, size_t warnings)
 {
     const struct rise rise = rise_possible(node, false);
     jw_object(w);
@@ -135,6 +146,7 @@ static void write_status(struct json_writer *w, const struct node_status *node)
     jw_put_u64(w, "snapshot-index", node->snapshot_index);
     jw_put_i64(w, "clock-ahead-ms", node->clock_ahead_ms);
     jw_put_i64(w, "failure-tolerance", outlook_tolerance(node));
+    jw_put_u64(w, "warnings", warnings);
     write_digest(w, node->digest.high, node->digest.low);
     jw_put_array(w, "members");
     for (size_t i = 0; i < node->member_count; i++)
@@ -168,7 +180,7 @@ static void show(const struct admin *admin, struct http_exchange *exchange, int 
     node_status(admin->api->node, node);
     buf_init(&text, exchange->arena, 1 << 20);
     json_writer_init(&w, &text);
-    write_status(&w, node);
+    write_status(&w, node, count_warnings(admin, exchange->arena));
     buf_byte(&text, '\n');
     respond_json(exchange, code, &text);
 }
