@@ -4,9 +4,7 @@
  */
 #include "table/schema/field_names.h"
 
-#include <stdlib.h>
-
-enum { PROPERTY_BYTES_MAX = 32 << 10 };
+enum { PROPERTY_BYTES_MAX = 32 << 10, ITEM_BYTES = 40 /* about, beside the name */ };
 
 /* --- letter case --- */
 
@@ -107,6 +105,7 @@ static status add_name(struct field_names *names, struct former_name name, struc
     memmove(names->former + place + 1, names->former + place,
             (names->count++ - place) * sizeof name);
     names->former[place] = name;
+    names->bytes += name.name.size + ITEM_BYTES;
     return OK;
 }
 
@@ -164,37 +163,23 @@ status field_names_init(struct field_names *names, const struct schema *current,
                        "written: restore its earlier value, or remove it");
 }
 
-static int newest_first(const void *left, const void *right)
+bool field_names_fit(const struct field_names *names)
 {
-    const struct former_name *a = left, *b = right;
-    if (a->schema_id != b->schema_id)
-        return a->schema_id > b->schema_id ? -1 : 1;
-    return (a->id > b->id) - (a->id < b->id);
+    return names->bytes <= PROPERTY_BYTES_MAX;
 }
 
 void field_names_write(const struct field_names *names, struct buf *out)
 {
-    struct former_name *sorted = ARENA_ARRAY(names->arena, struct former_name, names->count + 1);
-    size_t start = out->size;
     struct json_writer w;
-    if (sorted == NULL) {
-        out->failed = STATUS_NOMEM;
-        return;
-    }
-    for (size_t i = 0; i < names->count; i++)
-        sorted[i] = names->former[i];
-    qsort(sorted, names->count, sizeof *sorted, newest_first);
     json_writer_init(&w, out);
     jw_array(&w);
-    for (size_t i = 0; i < names->count; i++) {
-        if (out->size - start + sorted[i].name.size > PROPERTY_BYTES_MAX)
-            break;
+    for (const struct former_name *at = names->former; at < names->former + names->count; at++) {
         jw_object(&w);
-        jw_put_str(&w, "name", sorted[i].name);
-        jw_put_i64(&w, "id", sorted[i].id);
-        if (sorted[i].parent_id != -1)
-            jw_put_i64(&w, "parent-id", sorted[i].parent_id);
-        jw_put_i64(&w, "schema-id", sorted[i].schema_id);
+        jw_put_str(&w, "name", at->name);
+        jw_put_i64(&w, "id", at->id);
+        if (at->parent_id != -1)
+            jw_put_i64(&w, "parent-id", at->parent_id);
+        jw_put_i64(&w, "schema-id", at->schema_id);
         jw_end(&w);
     }
     jw_end(&w);
@@ -208,11 +193,26 @@ const struct former_name *field_names_former(const struct field_names *names, in
         const struct former_name *at = &names->former[i];
         if (at->parent_id != parent_id || at->name.size != name.size)
             break;
+        if (str_eq(at->name, name))
+            return at;
         if ((found == NULL || at->schema_id > found->schema_id) &&
             field_names_alike(at->name, name))
             found = at;
     }
     return found;
+}
+
+const struct former_name *field_names_next_reused(const struct field_names *names, size_t *cursor)
+{
+    while (*cursor < names->count) {
+        const struct schema_field *renamed =
+            schema_field_by_id(names->current, names->former[(*cursor)++].id);
+        const struct former_name *other =
+            renamed == NULL ? NULL : field_names_former(names, renamed->parent_id, renamed->name);
+        if (other != NULL && other->id != renamed->id && str_eq(other->name, renamed->name))
+            return other;
+    }
+    return NULL;
 }
 
 /* --- columns --- */
@@ -231,9 +231,9 @@ static const struct schema_field *child_of(const struct field_names *names, int3
         alike = field;
         count++;
     }
-    if (count > 0)
-        return count == 1 ? alike : NULL;
     const struct former_name *former = field_names_former(names, parent_id, name);
+    if (count > 0 && (former == NULL || !str_eq(former->name, name)))
+        return count == 1 ? alike : NULL;
     alike = former == NULL ? NULL : schema_field_by_id(names->current, former->id);
     return alike != NULL && alike->parent_id == parent_id ? alike : NULL;
 }

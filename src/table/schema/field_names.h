@@ -4,8 +4,8 @@
  * field_names.h - which column a sender means by the name of a field.
  *
  * A sender does not know how the table's owner spells a column, or that the owner has renamed or
- * dropped it. So a name means, in this order: the column with exactly that name, the only column
- * with that name in another letter case, or the column that had the name last.
+ * dropped it. So a name means, in this order: the column with exactly that name, the column that
+ * had exactly that name last, and then the same two in another letter case.
  */
 #include "table/schema/schema.h"
 
@@ -29,6 +29,7 @@ struct field_names {
     struct arena *arena;
     struct former_name *former; /* sorted by their parent's id and their name */
     size_t count, capacity;
+    size_t bytes; /* about the size of the property */
 };
 
 /* `property` is the value of FIELD_NAMES_PROPERTY, and may be empty. INVALID, NOMEM. */
@@ -36,11 +37,15 @@ status field_names_init(struct field_names *names, const struct schema *current,
                         struct str property, struct arena *arena, struct diag *diag);
 /* Adds the former names of one schema, which is not borrowed. NOMEM. */
 status field_names_add(struct field_names *names, const struct json *schema, struct diag *diag);
-/* Writes the value of the property. It has the newest names that fit into 32 KiB. */
+/* Whether the property stays within about 32 KiB. */
+bool field_names_fit(const struct field_names *names);
+/* Writes the value of the property. */
 void field_names_write(const struct field_names *names, struct buf *out);
 
 /* NULL: no field of this struct had the name. The id of the top level is -1. */
 const struct former_name *field_names_former(const struct field_names *names, int32_t parent_id,
                                              struct str name);
+/* Walks over the names that a rename has passed from one column to another. Begin with 0. */
+const struct former_name *field_names_next_reused(const struct field_names *names, size_t *cursor);
 /* The column that "id" or "customer.id" means, outside of lists and maps; or NULL. */
 const struct schema_field *field_names_column(const struct field_names *names, struct str path);

@@ -73,6 +73,7 @@ status rows_key(struct rows_batch *batch, const struct rows_input *input, struct
 /* What the batch does with a top-level field of this name. */
 enum rows_column { ROWS_UNKNOWN, ROWS_STORED, ROWS_DROPPED };
 enum rows_column rows_column_of(const struct rows_batch *batch, struct str name);
+const struct field_names *rows_field_names(const struct rows_batch *batch);
 /* Walks over the fields that rows have had, and whose columns were dropped. Begin with 0. */
 bool rows_next_left_out(const struct rows_batch *batch, size_t *cursor, struct arena *arena,
                         struct str *out);

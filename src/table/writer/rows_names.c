@@ -22,10 +22,10 @@ struct rows_match rows__match(const struct field_names *names, const struct rows
     struct rows_match match = {.node = rows__node_child(parent, name)};
     if (match.node != NULL || names == NULL || parent->type.kind != SCHEMA_STRUCT)
         return match;
-    if (parent->others == NULL && rows__node_alike(parent, name, &match.node) > 0)
-        return match;
     const struct former_name *former = field_names_former(names, parent->id, name);
-    if (former == NULL || (parent->others != NULL && !str_eq(former->name, name)))
+    if ((former == NULL || !str_eq(former->name, name)) &&
+        (parent->others != NULL || rows__node_alike(parent, name, &match.node) > 0 ||
+         former == NULL))
         return match;
     match.node = child_by_id(parent, former->id);
     match.dropped = match.node == NULL ? former : NULL;
@@ -95,6 +95,11 @@ bool rows_next_left_out(const struct rows_batch *batch, size_t *cursor, struct a
                           : arena_printf(arena, "%.*s.%.*s", STR_ARG(parent->full_name),
                                          STR_ARG(former->name));
     return out->data != NULL;
+}
+
+const struct field_names *rows_field_names(const struct rows_batch *batch)
+{
+    return &batch->names;
 }
 
 enum rows_column rows_column_of(const struct rows_batch *batch, struct str name)

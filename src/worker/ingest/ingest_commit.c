@@ -468,6 +468,7 @@ status ingest__commit(struct ingest *ingest, struct diag *diag)
     for (size_t i = 0; i < ingest->sink_count; i++) {
         ingest__settle_tombstones(ingest->sinks[i]);
         ingest__check_suspects(ingest, ingest->sinks[i]);
+        ingest__warn_of_reused_names(ingest, ingest->sinks[i]);
         if (ingest->sinks[i]->batch != NULL)
             ingest__tell_left_out(ingest, ingest->sinks[i]);
     }

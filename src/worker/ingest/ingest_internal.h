@@ -561,6 +561,8 @@ status ingest__check_keys(struct ingest *ingest, struct diag *diag);
 
 /* --- ingest_unchecked.c --- */
 
+/* Before each commit. */
+void ingest__warn_of_reused_names(const struct ingest *ingest, struct ingest_sink *sink);
 /* For each change that a table with a key has taken. */
 void ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
                                const struct ingest_message *message,

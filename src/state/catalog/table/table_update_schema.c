@@ -179,7 +179,8 @@ status table__update_set_current_schema(struct table_edit *edit, const struct js
 }
 
 /* Pipelines know from the older schemas which columns were dropped or renamed. So the names that
- * only removed schemas had move into a property. A value that is no such list is replaced. */
+ * only removed schemas had move into a property. A value that is no such list is replaced. If the
+ * names do not fit into it, the schemas stay. */
 static status begin_former_names(struct table_edit *edit, struct field_names *out)
 {
     struct catalog_context *context = edit->context;
@@ -198,10 +199,17 @@ static status begin_former_names(struct table_edit *edit, struct field_names *ou
     return read.code == STATUS_NOMEM ? NO_MEMORY(context->diag) : OK;
 }
 
-static status add_former_names(struct table_edit *edit, struct str row, struct field_names *names)
+static status add_former_names(struct table_edit *edit, int32_t id, struct field_names *names)
 {
+    struct key key = table__key_i32(edit, PART_SCHEMA, id);
     const struct json *schema;
     struct arena arena;
+    struct str row;
+    bool found = false;
+    if (names->current != NULL && field_names_fit(names))
+        TRY(table__get(edit, &key, &row, &found));
+    if (!found)
+        return OK;
     arena_init(&arena, edit->context->arena->allocator, SIZE_MAX / 2);
     status result = json_parse_document(&arena, row, edit->context->diag, &schema);
     if (is_ok(result))
@@ -221,7 +229,7 @@ static status keep_former_names(struct table_edit *edit, const struct field_name
     return table__property_set(edit, STR(FIELD_NAMES_PROPERTY), buf_view(&text));
 }
 
-static status remove_schema(struct table_edit *edit, int32_t id, struct field_names *names)
+static status remove_schema(struct table_edit *edit, int32_t id)
 {
     struct key key = table__key_i32(edit, PART_SCHEMA, id);
     struct str row;
@@ -229,8 +237,6 @@ static status remove_schema(struct table_edit *edit, int32_t id, struct field_na
     TRY(table__get(edit, &key, &row, &found));
     if (!found)
         return OK;
-    if (names->current != NULL)
-        TRY(add_former_names(edit, row, names));
     TRY(table__delete(edit, &key));
     table__items_remove(&edit->schemas, id);
     if (edit->has_last_schema && edit->last_schema_id == id)
@@ -248,14 +254,18 @@ status table__update_remove_schemas(struct table_edit *edit, const struct json *
     const struct json *value;
     struct field_names names;
     TRY(begin_former_names(edit, &names));
+    int32_t id = 0;
     while (json_next(&iter, NULL, &value)) {
-        int32_t id = 0;
         if (!json_as_i32(value, &id))
             return FAIL(diag, INVALID, "remove-schemas: schema-ids must be integers");
         if (id == edit->now.current_schema_id)
             return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot remove the current schema");
-        TRY(remove_schema(edit, id, &names));
+        TRY(add_former_names(edit, id, &names));
     }
+    if (!field_names_fit(&names))
+        return OK;
+    for (iter = json_iter(ids); json_next(&iter, NULL, &value) && json_as_i32(value, &id);)
+        TRY(remove_schema(edit, id));
     return keep_former_names(edit, &names);
 }
 

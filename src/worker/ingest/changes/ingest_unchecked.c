@@ -12,6 +12,8 @@
 
 /* The catalog stores these bits. */
 enum { WARNED_OF_FLAT_EVENTS = 1, WARNED_OF_ROUTES = 2, WARNED_OF_TOPICS = 4 };
+/* These stand for reused names, by the id of the last schema with the old meaning. */
+enum { WARNED_OF_FIRST_REUSE = 1 << 8, REUSE_BITS = 24 };
 
 #define ADVICE ". See \"Setups that you must check\" in docs/streams-changes.md"
 static const char flat_events[] =
@@ -56,5 +58,28 @@ void ingest__warn_of_unchecked(struct ingest *ingest, struct ingest_sink *sink,
             warn(sink, WARNED_OF_TOPICS, topics);
     } else if (record->has_name_of_debezium || ingest__has_header(message, STR(CONNECTOR_HEADER))) {
         warn(sink, WARNED_OF_FLAT_EVENTS, flat_events);
+    }
+}
+
+/* The owner may have replaced a column by a better one, or may have put another thing under its
+ * name. The schemas look the same in both cases. */
+void ingest__warn_of_reused_names(const struct ingest *ingest, struct ingest_sink *sink)
+{
+    const struct former_name *reused;
+    if (sink->batch == NULL || sink->changes == 0 || sink->is_rejected)
+        return;
+    ingest__claims_restore(ingest, sink);
+    uint64_t before = sink->warned;
+    for (size_t at = 0;
+         (reused = field_names_next_reused(rows_field_names(sink->batch), &at)) != NULL;) {
+        uint64_t bit = (uint64_t)WARNED_OF_FIRST_REUSE << (uint32_t)reused->schema_id % REUSE_BITS;
+        if (before & bit)
+            continue;
+        sink->warned |= bit;
+        pipelines_names_add(&sink->columns.unfilled, reused->name);
+        pipelines_whys_add(&sink->columns.why,
+                           STR("a rename has passed this name from one column to another, and a "
+                               "field fills the column that has its name now. If the field belongs "
+                               "to the former column, let the pipeline rename or drop it"));
     }
 }
