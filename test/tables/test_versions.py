@@ -34,7 +34,7 @@ def test_a_rollback_can_be_undone_after_an_expiry():
     assert ids(lake.agree("back")) == [1, 2]
 
 
-def test_the_history_names_the_user_of_each_commit():
+def test_the_history_names_the_user_and_engine_of_each_commit():
     lake = shared()
     lake.create("who", {}).append(rows(1))
     lake.table("who").append(rows(2))
@@ -42,8 +42,11 @@ def test_the_history_names_the_user_of_each_commit():
     lake.admin.tarn("table", "rollback", "ns.who", "main~2")
     history = lake.json("table", "history", "ns.who")
     found = [(each["user"], each["restored-by"]) for each in history]
-    etl, admin = ("user:etl", "user:admin") if lake.world.is_production else (None, None)
-    assert found == [(etl, None), (etl, None), (etl, admin)], found
+    worker, etl, admin = (f"user:{name}" if lake.world.is_production else None
+                          for name in ("worker", "etl", "admin"))
+    assert found == [(worker, None), (etl, None), (etl, admin)], found
+    engines = [each["engine"].split("/")[0] for each in history]
+    assert engines == ["tarn", "PyIceberg", "PyIceberg"], history
 
 
 def test_a_rollback_brings_no_null_into_a_required_column():

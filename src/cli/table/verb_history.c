@@ -37,7 +37,7 @@ static void add_row(struct cli *cli, struct print_table *table, const struct his
                                 or_null(json_text(summary, "added-records")),
                                 or_null(table_history_state(entry, cli->arena)),
                                 or_null(entry->refs),
-                                or_null(table_history_engine(entry, cli->arena)),
+                                or_null(table_history_engine(entry, committer, cli->arena)),
                                 or_null(json_text(committer, "user")),
                                 or_null(json_text(committer, "restored-by"))};
     print_table_row(table, cells);

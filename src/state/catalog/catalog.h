@@ -71,6 +71,7 @@ struct catalog_request {
     bool with_hive;              /* x-hive=true: the caller knows Hive tables (hive/rest.c) */
     struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
     struct str if_none_match;    /* header value, empty when absent */
+    struct str client;           /* the program, as it names itself; printable ASCII, or empty */
     /* referenced-by: the views through which an engine loads the object, the outermost first. */
     const struct catalog_ident *views;
     size_t view_count;
@@ -128,6 +129,7 @@ struct catalog_context {
     /* The task of the leader that makes this change, for the cause of a deletion; 0: none. */
     uint64_t task;
     struct str task_owner;
+    struct str client; /* of the request */
 };
 
 /* The table property with the name of the lock that its writers must hold. */

@@ -167,6 +167,7 @@ status catalog_mutate(struct catalog_context *context, const struct catalog_requ
     ASSERT(catalog_op_mutates(request->op) && context->batch != NULL);
     context->view = kv_batch_reader(context->batch);
     context->guard = request->guard;
+    context->client = request->client;
     struct catalog_warehouse warehouse;
     struct catalog_response made = {0};
     bool found = false;

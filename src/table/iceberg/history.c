@@ -130,7 +130,13 @@ struct str table_history_state(const struct history_entry *entry, struct arena *
     return arena_printf(arena, "%s%srestored %.19sZ", word, word[0] != 0 ? ", " : "", time);
 }
 
-struct str table_history_engine(const struct history_entry *entry, struct arena *arena)
+struct str table_history_pipeline(const struct history_entry *entry)
+{
+    return json_text(json_get(entry->snapshot, "summary"), "tarn.pipeline");
+}
+
+struct str table_history_engine(const struct history_entry *entry, const struct json *committer,
+                                struct arena *arena)
 {
     static const char *const signs[][2] = {{"spark.app.id", "spark"},
                                            {"trino_query_id", "trino"},
@@ -145,7 +151,9 @@ struct str table_history_engine(const struct history_entry *entry, struct arena 
     for (size_t i = 0; name.size == 0 && i < COUNTOF(signs); i++)
         if (json_get(summary, signs[i][0]) != NULL)
             name = str_from(signs[i][1]);
-    return name;
+    if (table_history_pipeline(entry).size > 0)
+        return arena_printf(arena, "tarn pipeline %.*s", STR_ARG(table_history_pipeline(entry)));
+    return name.size > 0 ? name : json_text(committer, "client");
 }
 
 void table_history_write_ids(const struct table_history *history, size_t end, size_t count,

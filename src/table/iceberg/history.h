@@ -45,8 +45,12 @@ struct history_entry *table_history_at(const struct table_history *history, uint
 /* Such as "current" or "undone"; empty for an ancestor. It also tells of a rollback to the
  * entry. */
 struct str table_history_state(const struct history_entry *entry, struct arena *arena);
-/* The program that has made the snapshot, as its summary says; empty: it does not say. */
-struct str table_history_engine(const struct history_entry *entry, struct arena *arena);
+/* The pipeline that has made the snapshot; empty: none has. */
+struct str table_history_pipeline(const struct history_entry *entry);
+/* The program that has made the snapshot, as its summary says, or else its item of the route
+ * `committers`, which may be NULL. Empty: neither says. */
+struct str table_history_engine(const struct history_entry *entry, const struct json *committer,
+                                struct arena *arena);
 /* Writes the request for the users of `count` entries before `end`, newest first. */
 void table_history_write_ids(const struct table_history *history, size_t end, size_t count,
                              struct buf *out);

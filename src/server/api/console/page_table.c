@@ -235,7 +235,7 @@ static void write_snapshot(struct visit *visit, struct html_table *table,
     if (entry->refs.size > 0)
         html(out, "<div>%.*s</div>", STR_ARG(entry->refs));
     html(out, "</td><td>%.*s", STR_ARG(html_text_at(committer, "user")));
-    struct str engine = table_history_engine(entry, visit->arena);
+    struct str engine = table_history_engine(entry, committer, visit->arena);
     if (engine.size > 0)
         html(out, "<div class=\"note\">%.*s</div>", STR_ARG(engine));
     html(out, "</td>");

@@ -40,6 +40,7 @@ status manage__committers(struct manage_call *call)
         jw_put_i64(&w, "snapshot-id", id);
         jw_put_nonempty(&w, "user", who.user);
         jw_put_nonempty(&w, "restored-by", who.restored_by);
+        jw_put_nonempty(&w, "client", who.client);
         jw_end(&w);
     }
     jw_end(&w);

@@ -1762,6 +1762,7 @@ components:
         snapshot-id: {"type": "integer", "format": "int64"}
         "user": {"type": "string", "description": "This user has added the snapshot."}
         restored-by: {"type": "string", "description": "This user has last set main to the snapshot in a later commit, such as a rollback."}
+        client: {"type": "string", "description": "It is the first word of the User-Agent header of the commit that has added the snapshot."}
     CommitterList:
       "type": "object"
       description: "The users of snapshots."

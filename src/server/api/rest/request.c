@@ -104,8 +104,20 @@ status call__parse(struct api_call *call)
     return call__parse_rest(call);
 }
 
+/* The first word of a User-Agent header, such as "PyIceberg/0.10.0". */
+static struct str client_of(struct str agent)
+{
+    enum { CLIENT_BYTES_MAX = 40 };
+    size_t size = 0;
+    while (size < agent.size && size < CLIENT_BYTES_MAX && agent.data[size] > ' ' &&
+           agent.data[size] <= '~')
+        size++;
+    return (struct str){agent.data, size};
+}
+
 status call__parse_rest(struct api_call *call)
 {
+    call->request.client = client_of(http_header_get(call->exchange, "user-agent"));
     call->exchange->route = call->api->route_labels[call->request.op];
     call->matched = true;
     struct str if_none_match = http_header_get(call->exchange, "if-none-match");

@@ -19,6 +19,7 @@ struct catalog_snapshot {
 struct catalog_committers {
     struct str user;        /* has added the snapshot */
     struct str restored_by; /* has last set main to it in a later commit */
+    struct str client;      /* the program that has added it, by its own claim */
 };
 
 /* The current snapshot, or CATALOG_NO_SNAPSHOT. `out_ref` may be NULL; it gets the members of the
@@ -31,6 +32,6 @@ status catalog_snapshot_get(struct catalog_context *context, uint32_t warehouse,
 /* Writes "region,id": the identifier fields of the table's current schema. `out` must be empty. */
 status catalog_identifier_names(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                                 struct buf *out);
-/* Both names are empty if the table has no such snapshot. */
+/* All names are empty if the table has no such snapshot. */
 status catalog_committers_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                               int64_t id, struct catalog_committers *out);

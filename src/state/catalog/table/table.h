@@ -108,11 +108,11 @@ struct table_log_entry {
     bool added; /* this edit has added the snapshot */
 };
 
-/* The index row of a snapshot. The two names are left out if both are empty. */
+/* The index row of a snapshot. The names are left out if all are empty. */
 struct table_snapshot_index {
     uint64_t ordinal;
-    uint64_t log_end;             /* ordinal of its newest snapshot-log entry + 1; 0: none */
-    struct str user, restored_by; /* as in struct catalog_committers */
+    uint64_t log_end; /* ordinal of its newest snapshot-log entry + 1; 0: none */
+    struct str user, restored_by, client; /* as in struct catalog_committers */
 };
 
 struct table_properties;
@@ -188,8 +188,8 @@ status table__index_get(struct table_edit *edit, int64_t snapshot_id,
 status table__index_put(struct table_edit *edit, int64_t snapshot_id,
                         struct table_snapshot_index index);
 struct table_snapshot_index table__index_decode(struct str row); /* borrows the row */
-/* The user of this edit, as an index row may have it; may be empty. */
-status table__committer(struct table_edit *edit, struct str *out);
+/* The user and the program of this edit, as an index row may have them; both may be empty. */
+status table__committer(struct table_edit *edit, struct str *out_user, struct str *out_client);
 
 /* All rows of one kind, which are read at first use, and one item of a kind. The latter reads one
  * row if the list is not loaded. *out stays as it is when there is no such item. */

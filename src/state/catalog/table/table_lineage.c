@@ -89,6 +89,6 @@ status catalog_committers_get(struct catalog_context *context, uint32_t warehous
     TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (found)
         index = table__index_decode(row);
-    *out = (struct catalog_committers){index.user, index.restored_by};
+    *out = (struct catalog_committers){index.user, index.restored_by, index.client};
     return OK;
 }

@@ -117,6 +117,7 @@ struct table_snapshot_index table__index_decode(struct str row)
     if (row.size > 2 * sizeof(uint64_t)) {
         index.user = cursor_text(&at);
         index.restored_by = cursor_text(&at);
+        index.client = cursor_text(&at);
     }
     ASSERT(!at.failed);
     return index;
@@ -144,9 +145,10 @@ status table__index_put(struct table_edit *edit, int64_t snapshot_id,
     table__buf(edit, &row);
     buf_u64le(&row, index.ordinal);
     buf_u64le(&row, index.log_end);
-    if (index.user.size + index.restored_by.size > 0) {
+    if (index.user.size + index.restored_by.size + index.client.size > 0) {
         buf_text(&row, index.user);
         buf_text(&row, index.restored_by);
+        buf_text(&row, index.client);
     }
     TRY(buf_finish(&row, "snapshot index row", edit->context->diag));
     struct table_snapshot_index read = table__index_decode(buf_view(&row));
@@ -154,15 +156,16 @@ status table__index_put(struct table_edit *edit, int64_t snapshot_id,
     return table__append(edit, &key, buf_view(&row));
 }
 
-status table__committer(struct table_edit *edit, struct str *out)
+status table__committer(struct table_edit *edit, struct str *out_user, struct str *out_client)
 {
     const struct catalog_context *context = edit->context;
     struct str user = context->task != 0 ? context->task_owner : context->guard.user;
     bool is_stored = false;
-    if (user.size > 0)
+    if (user.size + context->client.size > 0)
         TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_3, context->diag,
                                     &is_stored));
-    *out = is_stored ? user : STR("");
+    *out_user = is_stored ? user : STR("");
+    *out_client = is_stored ? context->client : STR("");
     return OK;
 }
 
