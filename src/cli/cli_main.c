@@ -139,8 +139,10 @@ struct cli_trial cli_try(const struct cli *cli, const struct json *words)
     } while (json_as_str(json_at(words, (size_t)argc++), &word));
     if (!is_ok(args_parse(argc, argv, args, &diag)) || !may_try(args))
         return unknown;
+    /* The caller's flags say which server to ask. Its --in would change the table's name. */
     for (size_t i = 0; i < cli->args->flag_count && args->flag_count < ARGS_MAX; i++)
-        if (!args_has(args, cli->args->flags[i].flag->name))
+        if (!args_has(args, cli->args->flags[i].flag->name) &&
+            strcmp(cli->args->flags[i].flag->name, "in") != 0)
             args->flags[args->flag_count++] = cli->args->flags[i];
     return cli_capture(cli, args, run_command);
 }

@@ -68,7 +68,7 @@ def test_following_all_advice_frees_the_promised_bytes():
             for number in range(20):
                 files.remove(f"{lake.folder('strays')}/data/stray-{number}.parquet")
 
-            savings = lake.admin.cost("advise")["savings"]
+            savings = lake.admin.cost("advise", "--in", "ns")["savings"]
             assert {each["basis"] for each in savings} == {"dry-run"}, savings
             assert {each["kind"] for each in savings} == {
                 "expire", "orphans", "drop-ref", "unused-table"}, savings

@@ -9,6 +9,7 @@
 #include "server/api/cost/cost.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/table/scan_rows.h"
+#include "state/pipelines/pipelines.h"
 
 #include <inttypes.h>
 
@@ -337,6 +338,25 @@ status cost_purgeable(const struct cost_item *item, struct usage_bytes *bytes)
     return OK;
 }
 
+/* A pipeline's table is in use, however long its topic has been quiet. */
+static status is_fed(const struct adviser *adviser, bool *out)
+{
+    const struct cost_item *item = adviser->item;
+    struct cost_savings *savings = adviser->savings;
+    if (!savings->knows_fed || savings->fed_warehouse != item->warehouse->id) {
+        buf_clear(&savings->fed);
+        TRY(pipelines_table_ids(
+            &(struct pipelines_context){item->context, .warehouse = *item->warehouse},
+            &savings->fed));
+        savings->knows_fed = true;
+        savings->fed_warehouse = item->warehouse->id;
+    }
+    *out = false;
+    for (size_t i = 0; i < BUF_COUNT(savings->fed, uint64_t) && !*out; i++)
+        *out = BUF_ITEMS(savings->fed, uint64_t)[i] == item->resource.id;
+    return OK;
+}
+
 status cost_advise(const struct cost_query *query, const struct cost_item *item,
                    struct cost_savings *savings)
 {
@@ -366,6 +386,8 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
     if (!is_kept)
         TRY(catalog_is_protected(item->context, item->warehouse->name, CATALOG_OBJECT_TABLE,
                                  item->ident, &is_kept));
+    if (!is_kept)
+        TRY(is_fed(&adviser, &is_kept));
     if (is_quiet)
         TRY(find_tier(&adviser, &moved, &tier));
     struct usage_bytes freed = numbers->bytes;

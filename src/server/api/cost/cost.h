@@ -95,6 +95,10 @@ struct cost_savings {
     struct buf items; /* the largest, at most the query's limit */
     size_t count;     /* of all */
     double monthly;
+    /* uint64_t[]: the tables of pipelines, for the warehouse that was last asked about */
+    struct buf fed;
+    uint32_t fed_warehouse;
+    bool knows_fed;
 };
 /* Leaves of a table's bytes those that a purge would delete. */
 status cost_purgeable(const struct cost_item *item, struct usage_bytes *bytes);

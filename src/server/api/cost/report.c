@@ -373,6 +373,7 @@ status manage__cost(struct manage_call *call)
     TRY(cost_query_read(call, &report->query));
     buf_init(&report->groups, call->exchange->arena, SIZE_MAX);
     buf_init(&report->savings.items, call->exchange->arena, SIZE_MAX);
+    buf_init(&report->savings.fed, call->exchange->arena, SIZE_MAX);
     report->began_ms = clock_ms(call);
     TRY(cost_each(query, STR(""), visit, report));
     json_writer_init(&w, &call->answer);
