@@ -2,6 +2,7 @@
 """Pipelines respect the table's owner: letter case, dropped and renamed columns, and mappings."""
 
 import json
+import subprocess
 from decimal import Decimal
 from typing import Any
 
@@ -10,7 +11,7 @@ from harness import expect, request
 from pyiceberg.schema import Schema
 from pyiceberg.types import LongType, NestedField, StringType
 from schema_registry import Serializers
-from streams import PIPELINES, Streams, lake, put, restart, tarn
+from streams import PATIENCE_S, PIPELINES, Streams, lake, put, restart, tarn
 from test_formats import expect_reasons, expect_types, record, registry_url
 from test_keyed import LACKS, event
 from test_preview import dry_run, preview
@@ -25,7 +26,7 @@ def send(here: Streams, topic: str, *rows: Any) -> None:
     here.broker.produce(topic, [{"value": json.dumps(row)} for row in rows])
 
 
-def remove_old_schemas(here: Streams) -> None:
+def remove_old_schemas(here: Streams, left: int = 1) -> None:
     """As an expiry of snapshots does."""
     table = here.table("t")
     here.call("POST", "/v1/lake/namespaces/db/tables/t", {"requirements": [], "updates": [
@@ -33,7 +34,7 @@ def remove_old_schemas(here: Streams) -> None:
             each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]},
         {"action": "remove-schemas",
          "schema-ids": [each for each in table.schemas() if each != table.schema().schema_id]}]})
-    expect(len(here.table("t").schemas()) == 1, "only the current schema is left")
+    expect(len(here.table("t").schemas()) == left, "the other schemas are gone")
 
 
 def test_letter_case_does_not_matter_where_it_is_unambiguous(group: Any) -> None:
@@ -92,6 +93,83 @@ def test_dropped_and_renamed_columns_do_not_come_back(group: Any) -> None:
         here.committed("t", 5)
         expect([row["email"] for row in here.rows("t", "person_id")] == [None, "a@example.com"],
                "the owner can add the column again")
+
+
+def test_a_former_name_comes_before_another_letter_case(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        here.catalog.create_table("db.t", pyarrow.schema(
+            [("id", pyarrow.int64()), ("t", pyarrow.string()), ("T", pyarrow.string())]))
+        with here.table("t").update_schema() as schema:
+            schema.rename_column("T", "traded")
+        send(here, topic, {"id": 1, "T": "big"}, {"id": 2, "t": "small", "T": "big"})
+        here.pipeline("t", topic)
+        here.committed("t", 2)
+        rows = [(row["t"], row["traded"]) for row in here.rows("t", "id")]
+        expect(rows == [(None, "big"), ("small", "big")], rows)
+
+
+def test_a_name_that_passes_to_another_column_is_reported_once(group: Any) -> None:
+    with lake(group) as here:
+        topic = here.topic()
+        send(here, topic, {"id": 1, "email": "a@example.com", "email_hash": "h"})
+        here.pipeline("t", topic)
+        expect("unfilled" not in here.committed("t", 1), "nothing is in doubt")
+        here.table("t").update_schema().delete_column("email").commit()
+        here.table("t").update_schema().rename_column("email_hash", "email").commit()
+        send(here, topic, {"id": 2, "email": "b@example.com"})
+        seen = here.committed("t", 2)
+        expect([each["columns"] for each in seen.get("unfilled", [])] == ["email"], seen)
+        here.manage("POST", "/t/resume", {"from": "filled"})
+        restart(here, "t")
+        send(here, topic, {"id": 3, "email_hash": "h"})
+        expect("unfilled" not in here.committed("t", 3), "the owner has answered")
+
+
+def test_more_former_names_than_a_property_holds(group: Any) -> None:
+    wide = {f"customer_attribute_{n}": n for n in range(700)}
+    with lake(group) as here:
+        topic = here.topic()
+        send(here, topic, {"id": 1} | wide)
+        here.pipeline("t", topic)
+        here.committed("t", 1)
+        with here.table("t").update_schema() as schema:
+            for name in wide:
+                schema.delete_column(name)
+        send(here, topic, {"id": 2} | wide)
+        here.committed("t", 2)
+        remove_old_schemas(here, left=2)
+        restart(here, "t")
+        send(here, topic, {"id": 3} | wide)
+        here.committed("t", 3)
+        expect(here.rows("t", "id") == [{"id": n} for n in (1, 2, 3)], "no column came back")
+
+
+def test_other_commands_know_of_the_pipeline(group: Any) -> None:
+    with lake(group) as here:
+        def run(*words: str) -> str:
+            done = subprocess.run([here.world.binary, *words, "--uri", here.uri], check=True,
+                                  capture_output=True, text=True, timeout=PATIENCE_S)
+            return done.stdout + done.stderr
+
+        def is_advised() -> bool:
+            return "--purge" in run("cost", "advise", "--estimate", "--unused-for", "0s", "db.t")
+        topic = here.topic()
+        code, answer = request(here.world.port, "POST", PIPELINES, {
+            "name": "late", "brokers": here.broker.address, "topics": [topic], "table": "t",
+            "namespace": ["db"], "start": "2999-01-01"})
+        expect(code == 400 and "in the future" in str(answer), answer)
+        here.pipeline("t", topic)
+        for n in (1, 2):
+            send(here, topic, {"id": n})
+            here.committed("t", n)
+        expect("tarn pipeline t" in run("table", "history", "db.t"), "the history names it")
+        said = run("table", "rollback", "db.t", "main~1", "--dry-run")
+        expect("commits of the pipeline t" in said, said)
+        run("cost", "measure", "db.t")
+        expect(not is_advised(), "a pipeline's table is in use")
+        here.manage("DELETE", "/t")
+        until(is_advised, "without the pipeline, the table is unused")
 
 
 def test_a_key_is_rejected_if_another_field_fills_its_column(group: Any) -> None:
@@ -158,7 +236,7 @@ def test_fields_are_renamed_dropped_and_flattened(group: Any) -> None:
 
         definition = here.manage("GET", "/t")["definition"]
         for wrong, words in (({"rename": {"a": "b.c"}}, "stays in its struct"),
-                             ({"drop": ["customer"]}, "only once"), ({"drop": "a"}, "an array"),
+                             ({"flatten": ["card"]}, "only once"), ({"drop": "a"}, "an array"),
                              ({"drop": ["customer.address"]}, "has no effect")):
             code, answer = request(here.world.port, "PUT", f"{PIPELINES}/t", definition | wrong)
             expect(code == 400 and words in str(answer), answer)

@@ -87,6 +87,22 @@ static void warn_of_columns(struct versions *versions, const struct history_entr
               versions->client.cli->err);
 }
 
+static void warn_of_pipeline(struct cli *cli, const struct history_entry *head,
+                             const struct history_entry *to)
+{
+    struct str name = STR("");
+    for (; head != NULL && head != to; head = head->parent)
+        if (name.size == 0)
+            name = table_history_pipeline(head);
+    if (head == NULL || name.size == 0)
+        return;
+    print_safe(cli->err,
+               arena_printf(cli->arena,
+                            "note: this undoes commits of the pipeline %.*s, which then stops and "
+                            "asks its owner. `tarn pipeline rewind` reads those messages again\n",
+                            STR_ARG(name)));
+}
+
 static int check_required(const struct versions *versions, const struct history_entry *to)
 {
     struct cli *cli = versions->client.cli;
@@ -136,6 +152,8 @@ static int roll_back(struct cli *cli, struct versions *versions)
     if (exit_code != CLI_OK)
         return exit_code;
     warn_of_columns(versions, moves[0].to);
+    if (str_is(branch, "main"))
+        warn_of_pipeline(cli, head, moves[0].to);
     struct buf undo;
     buf_init(&undo, cli->arena, SIZE_MAX);
     if (head != NULL)

@@ -13,7 +13,7 @@ static const struct pipelines_answer answers[] = {
     {"cluster-changed", "same", "the offsets hold in this cluster"},
     {"cluster-changed", "earliest", "read all topics from their beginning"},
     {"cluster-changed", "latest", "read only new messages"},
-    {"table-changed", "same", "go on without the lost rows"},
+    {"table-changed", "same", "go on with the table as it is now"},
     {"table-changed", "earliest", "read all again; rows that are left come twice"},
     {"deletes-missed", "same", "go on; rows that were deleted meanwhile may stay"},
     {"deletes-missed", "earliest", "after you have emptied the table: read all again"},

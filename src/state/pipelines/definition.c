@@ -311,9 +311,10 @@ static status read_start(const struct reading *r, struct pipeline_definition *d)
     else if (timefmt_read(start, &d->start_ms) || timefmt_read_typed(start, &d->start_ms))
         d->start = PIPELINE_AT_TIME;
     else
-        return FAIL(r->diag, INVALID,
-                    "\"start\" of a pipeline is earliest, latest, a date, or a time such as "
-                    "2026-01-31T12:00:00+01:00");
+        return FAIL(
+            r->diag, INVALID,
+            "\"start\" of a pipeline is earliest, latest, a date, or a time with its zone, such as "
+            "2026-01-31T12:00:00+01:00");
     return OK;
 }
 

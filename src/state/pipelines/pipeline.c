@@ -76,6 +76,20 @@ static status take_definition(struct pipelines_context *context, const struct js
     return make_namespaces(context, &pipeline->definition);
 }
 
+/* For a time after its last message a broker names the end, so a mistyped year would skip the whole
+ * topic. */
+static status check_start(const struct pipelines_context *context,
+                          const struct pipeline_definition *d)
+{
+    enum { CLOCKS_DIFFER_MS = 5 * 60 * 1000 };
+    if (d->start != PIPELINE_AT_TIME ||
+        (int64_t)d->start_ms <= catalog_now_ms(context->catalog) + CLOCKS_DIFFER_MS)
+        return OK;
+    return FAIL(context->catalog->diag, INVALID,
+                "\"start\" of the pipeline is in the future. To read only new messages, set it to "
+                "latest");
+}
+
 status pipelines_create(struct pipelines_context *context, const struct json *definition,
                         struct str secrets)
 {
@@ -85,6 +99,7 @@ status pipelines_create(struct pipelines_context *context, const struct json *de
     struct str *names;
     size_t count;
     TRY(take_definition(context, definition, &pipeline));
+    TRY(check_start(context, &pipeline.definition));
     TRY(pipelines_list(context, &names, &count));
     for (size_t i = 0; i < count; i++)
         if (str_eq(names[i], pipeline.name))
