@@ -67,6 +67,8 @@ def test_figures_and_commands(group: Group) -> None:
             "search": "onerror", "pipeline": "no broker", "audit": "TABLE_COMMIT",
             "history": pages["history"].rows[0][4], "jobs": "nightly", "table-grants": "onerror"}
     for name, page in pages.items():
+        if name == "columns":  # Only the console searches for columns.
+            continue
         expect(page.commands, f"{name} shows no command")
         printed = [run(group, admin, command) for command in page.commands]
         expect(same.get(name, "") in printed[0], f"{page.commands[0]} prints {printed[0]}")

@@ -37,7 +37,7 @@ void page_warehouses(struct visit *visit)
 
 static const struct html_field table_fields[] = {
     {"Table", NULL, AS_TEXT},
-    {"Rows", "summary/total-records", AS_COUNT},
+    {"Rows in files", "summary/total-records", AS_COUNT},
     {"Size", "summary/total-files-size", AS_BYTES},
     {"Data files", "summary/total-data-files", AS_COUNT},
     {"Last snapshot", "timestamp-ms", AS_TIME},
