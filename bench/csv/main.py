@@ -76,7 +76,7 @@ def measure(megabytes: int, repeat: int) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--megabytes", type=int, default=1000)
-    parser.add_argument("--repeat", type=int, default=3)
+    parser.add_argument("--repeat", type=int, default=7)
     parser.add_argument("--json", action="store_true", help="it prints JSON in any case")
     options = parser.parse_args()
     result = runner.attempt("csv", lambda: measure(options.megabytes, options.repeat))
