@@ -292,7 +292,8 @@ static void only_the_first_partitions_follow_the_start(void **state)
     DONE(report(scene, 0, PART(1, 4, 9)));
     OFFSETS("9 4");
     DONE(ask(scene, DELETE, -1, "{}"));
-    DONE(ask(scene, CREATE, -1, "{" TOPIC ",'start':'2026-01-31T12:00:00Z'}"));
+    REFUSED(ask(scene, CREATE, -1, "{" TOPIC ",'start':'2999-01-31T12:00:00Z'}"), "in the future");
+    DONE(ask(scene, CREATE, -1, "{" TOPIC ",'start':'1970-01-01T00:00:01Z'}"));
     work(scene);
     REFUSED(report(scene, 0, PART(0, 3, 9)), "at-time");
     DONE(report(scene, 0,
