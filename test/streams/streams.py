@@ -153,10 +153,10 @@ class Streams(Lake):
 @contextlib.contextmanager
 def lake(group: Any, broker: Broker | None = None, workers: int = 1,
          flags: tuple[str, ...] = ("--maintenance", "off"),
-         kind: type[Streams] = Streams) -> Iterator[Streams]:
+         kind: type[Streams] = Streams, has_hive: bool = False) -> Iterator[Streams]:
     """With workers of the queue `streams`."""
     broker = broker or shared_broker(group.binary)
-    with World("--worker", "off", *flags, for_admin=True) as world:
+    with World("--worker", "off", *flags, for_admin=True, has_hive=has_hive) as world:
         made = kind(world, broker)
         for _ in range(workers):
             made.worker()

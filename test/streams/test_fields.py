@@ -8,6 +8,7 @@ from typing import Any
 
 import pyarrow
 from harness import expect, request
+from hive_metastore import ThriftHiveMetastore, ttypes
 from pyiceberg.schema import Schema
 from pyiceberg.types import LongType, NestedField, StringType
 from schema_registry import Serializers
@@ -15,6 +16,8 @@ from streams import PATIENCE_S, PIPELINES, Streams, lake, put, restart, tarn
 from test_formats import expect_reasons, expect_types, record, registry_url
 from test_keyed import LACKS, event
 from test_preview import dry_run, preview
+from thrift.protocol.TBinaryProtocol import TBinaryProtocol
+from thrift.transport.THttpClient import THttpClient
 from waiting import until
 
 ADDRESS = pyarrow.struct([("city", pyarrow.string()), ("zip", pyarrow.string())])
@@ -143,6 +146,42 @@ def test_more_former_names_than_a_property_holds(group: Any) -> None:
         send(here, topic, {"id": 3} | wide)
         here.committed("t", 3)
         expect(here.rows("t", "id") == [{"id": n} for n in (1, 2, 3)], "no column came back")
+
+
+def test_a_hive_client_cannot_remove_the_former_names(group: Any) -> None:
+    with lake(group, has_hive=True) as here:
+        topic = here.topic()
+        send(here, topic, {"id": 1, "email": "a@example.com"})
+        here.pipeline("t", topic)
+        here.committed("t", 1)
+        here.table("t").update_schema().delete_column("email").commit()
+        send(here, topic, {"id": 2})
+        here.committed("t", 2)
+        table = here.table("t")
+        table.maintenance.expire_snapshots().by_id(table.snapshots()[0].snapshot_id).commit()
+        table = here.table("t")
+        with table.io.new_input(table.metadata_location).open() as file:
+            metadata = json.loads(file.read())
+        metadata["schemas"] = metadata["schemas"][-1:]
+        metadata["metadata-log"].append({"metadata-file": table.metadata_location,
+                                         "timestamp-ms": metadata["last-updated-ms"]})
+        staged = f"{table.location()}/metadata/00009-hive.metadata.json"
+        with table.io.new_output(staged).create() as file:
+            file.write(json.dumps(metadata).encode())
+        hive = ThriftHiveMetastore.Client(TBinaryProtocol(THttpClient(f"{here.uri}/metastore")))
+        entry = hive.get_table("db", "t")
+        entry.parameters.update(metadata_location=staged,
+                                previous_metadata_location=table.metadata_location)
+        try:
+            hive.alter_table("db", "t", entry)
+            said = "it was taken"
+        except (ttypes.MetaException, ttypes.InvalidOperationException) as error:
+            said = error.message
+        expect("which columns were dropped" in said, said)
+        here.manage("DELETE", "/t")
+        hive.alter_table("db", "t", entry)
+        expect(len(here.table("t").schemas()) == 1, "without a pipeline, the schema is removed")
+        expect("tarn.former-columns" not in here.table("t").properties, "it is as its file says")
 
 
 def test_other_commands_know_of_the_pipeline(group: Any) -> None:

@@ -172,8 +172,6 @@ status pipelines_list(struct pipelines_context *context, struct str **out, size_
 /* Ordered by topic and number, in the arena. */
 status pipelines_partitions(struct pipelines_context *context, const struct pipelines_row *pipeline,
                             struct pipelines_partition **out, size_t *out_count);
-/* Appends, as uint64_t, the ids of the tables that any pipeline of the warehouse has written. */
-status pipelines_table_ids(struct pipelines_context *context, struct buf *out);
 enum pipelines_state { PIPELINES_RUNNING, PIPELINES_PAUSED, PIPELINES_BLOCKED };
 struct pipelines_health {
     enum pipelines_state state;

@@ -321,24 +321,6 @@ status tables__follow_names(struct pipelines_context *context, struct pipelines_
     return keep_reports(context, pipeline, tables, left);
 }
 
-status pipelines_table_ids(struct pipelines_context *context, struct buf *out)
-{
-    const struct catalog_context *catalog = context->catalog;
-    struct key prefix = key_in(context->warehouse.id, KEY_PIPELINE_TABLE);
-    struct kv_cursor *cursor = NULL;
-    const struct json *json;
-    struct str key, row;
-    bool found = true;
-    status result =
-        kv_scan_prefix(catalog->view, catalog->arena, key_str(&prefix), catalog->diag, &cursor);
-    while (is_ok(result) && is_ok(result = kv_next(cursor, catalog->diag, &key, &row, &found)) &&
-           found && is_ok(result = json_parse_document(catalog->arena, row, catalog->diag, &json)))
-        buf_append(out, &(uint64_t){json_u64_or(json, "id", 0)}, sizeof(uint64_t));
-    kv_close(cursor);
-    TRY(result);
-    return buf_finish(out, "the tables of pipelines", catalog->diag);
-}
-
 /* --- lost rows --- */
 
 /* Where the ancestors have expired, or are too many, the table counts as whole. */

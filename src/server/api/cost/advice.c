@@ -8,8 +8,8 @@
 #include "base/property.h"
 #include "server/api/cost/cost.h"
 #include "state/catalog/maintenance/retention.h"
+#include "state/catalog/table/lineage.h"
 #include "state/catalog/table/scan_rows.h"
-#include "state/pipelines/pipelines.h"
 
 #include <inttypes.h>
 
@@ -345,9 +345,7 @@ static status is_fed(const struct adviser *adviser, bool *out)
     struct cost_savings *savings = adviser->savings;
     if (!savings->knows_fed || savings->fed_warehouse != item->warehouse->id) {
         buf_clear(&savings->fed);
-        TRY(pipelines_table_ids(
-            &(struct pipelines_context){item->context, .warehouse = *item->warehouse},
-            &savings->fed));
+        TRY(catalog_fed_tables(item->context, item->warehouse->id, &savings->fed));
         savings->knows_fed = true;
         savings->fed_warehouse = item->warehouse->id;
     }

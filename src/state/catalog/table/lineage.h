@@ -35,3 +35,6 @@ status catalog_identifier_names(struct catalog_context *context, uint32_t wareho
 /* All names are empty if the table has no such snapshot. */
 status catalog_committers_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                               int64_t id, struct catalog_committers *out);
+/* Appends, as uint64_t, the ids of the tables that any pipeline of the warehouse has written. */
+status catalog_fed_tables(const struct catalog_context *context, uint32_t warehouse,
+                          struct buf *out);

@@ -92,3 +92,22 @@ status catalog_committers_get(struct catalog_context *context, uint32_t warehous
     *out = (struct catalog_committers){index.user, index.restored_by, index.client};
     return OK;
 }
+
+/* A pipeline has a row with the id of each table that it watches (state/pipelines/tables.c). */
+status catalog_fed_tables(const struct catalog_context *context, uint32_t warehouse,
+                          struct buf *out)
+{
+    struct key prefix = key_in(warehouse, KEY_PIPELINE_TABLE);
+    struct kv_cursor *cursor = NULL;
+    const struct json *json;
+    struct str key, row;
+    bool found = true;
+    status result =
+        kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor);
+    while (is_ok(result) && is_ok(result = kv_next(cursor, context->diag, &key, &row, &found)) &&
+           found && is_ok(result = json_parse_document(context->arena, row, context->diag, &json)))
+        buf_append(out, &(uint64_t){json_u64_or(json, "id", 0)}, sizeof(uint64_t));
+    kv_close(cursor);
+    TRY(result);
+    return buf_finish(out, "the tables of pipelines", context->diag);
+}

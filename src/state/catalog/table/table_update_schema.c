@@ -6,6 +6,7 @@
  * stored one gets its id, any other gets the next id. last-column-id is the highest id that was
  * ever used, and never falls.
  */
+#include "state/catalog/table/lineage.h"
 #include "state/catalog/table/table.h"
 #include "table/schema/field_names.h"
 
@@ -188,8 +189,8 @@ static status begin_former_names(struct table_edit *edit, struct field_names *ou
     struct table_properties *properties;
     struct str kept = STR("");
     *out = (struct field_names){.current = NULL};
-    if (edit->client_file.size > 0 || table__is_followed(&edit->now))
-        return OK; /* another program writes these properties */
+    if (table__is_followed(&edit->now))
+        return OK; /* no pipeline writes it */
     TRY(table__schema_find(edit, edit->now.current_schema_id, &current));
     if (current == NULL)
         return OK;
@@ -229,6 +230,21 @@ static status keep_former_names(struct table_edit *edit, const struct field_name
     return table__property_set(edit, STR(FIELD_NAMES_PROPERTY), buf_view(&text));
 }
 
+/* A client of the Metastore's API writes the properties itself, so the names would be lost. */
+static status check_no_pipeline(struct table_edit *edit)
+{
+    struct buf fed;
+    table__buf(edit, &fed);
+    TRY(catalog_fed_tables(edit->context, edit->place->warehouse.id, &fed));
+    for (size_t i = 0; i < BUF_COUNT(fed, uint64_t); i++)
+        if (BUF_ITEMS(fed, uint64_t)[i] == edit->id)
+            return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
+                        "Cannot remove these schemas through the Metastore's API: the table's "
+                        "pipeline knows from them which columns were dropped or renamed. Run "
+                        "`tarn table expire` instead");
+    return OK;
+}
+
 static status remove_schema(struct table_edit *edit, int32_t id)
 {
     struct key key = table__key_i32(edit, PART_SCHEMA, id);
@@ -254,6 +270,8 @@ status table__update_remove_schemas(struct table_edit *edit, const struct json *
     const struct json *value;
     struct field_names names;
     TRY(begin_former_names(edit, &names));
+    size_t kept_count = names.count;
+    bool owns_properties = edit->context->hive == NULL;
     int32_t id = 0;
     while (json_next(&iter, NULL, &value)) {
         if (!json_as_i32(value, &id))
@@ -262,11 +280,13 @@ status table__update_remove_schemas(struct table_edit *edit, const struct json *
             return FAIL(diag, ILLEGAL_ARGUMENT, "Cannot remove the current schema");
         TRY(add_former_names(edit, id, &names));
     }
-    if (!field_names_fit(&names))
+    if (!owns_properties && (names.count > kept_count || !field_names_fit(&names)))
+        TRY(check_no_pipeline(edit));
+    if (owns_properties && !field_names_fit(&names))
         return OK;
     for (iter = json_iter(ids); json_next(&iter, NULL, &value) && json_as_i32(value, &id);)
         TRY(remove_schema(edit, id));
-    return keep_former_names(edit, &names);
+    return owns_properties ? keep_former_names(edit, &names) : OK;
 }
 
 status table__schema_to_bind(struct table_edit *edit, const char *what, const struct schema **out)
