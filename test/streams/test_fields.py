@@ -256,13 +256,14 @@ def test_fields_are_renamed_dropped_and_flattened(group: Any) -> None:
         topic = here.topic()
         send(here, topic, order(0, "Oslo"), order(1, "Oslo"), order(2, "Bergen"),
              {"meta": {"id": 3}, "customer": None}, {"meta": {"id": 4}, "order_id": 5},
-             {"meta": {"id": 6}})
+             {"meta": {"id": 6}}, {"meta": {"id": 7}, "card": "4111", "CARD": "4111"})
         here.broker.produce(topic, [{"key": '{"meta": {"id": 6}}', "value": None}])
         tarn(here, "create", "t", "--brokers", here.broker.address, "--topic", topic, "--table",
              "db.t", "--freshness", "1s", "--key", "order_id", "--rename", "E=number", "--rename",
              "meta.id=order_id", "--rename", "customer.address.ZIP=customer.address.postcode",
+             "--rename", "e=e",
              "--drop", "card,meta,items.cost", "--flatten", "customer", "--start", "2020-01-01")
-        here.committed("t", 7)
+        here.committed("t", 8)
 
         def row(key: int, n: int, city: str) -> Any:
             return {"e": "sale", "number": n, "customer_name": "Ada", "items": [{"sku": "a"}],
@@ -271,7 +272,7 @@ def test_fields_are_renamed_dropped_and_flattened(group: Any) -> None:
         expect(rows[:2] == [row(0, 2, "Bergen"), row(1, 1, "Oslo")], rows)
         rest = here.tuples("SELECT order_id, customer_name, items FROM lake.db.t WHERE e IS NULL")
         expect(rest == [(3, None, None)], rest)
-        expect_reasons(here, "t", "the name of another field")
+        expect_reasons(here, "t", "the name of another field", "only the first has a rule")
 
         definition = here.manage("GET", "/t")["definition"]
         for wrong, words in (({"rename": {"a": "b.c"}}, "stays in its struct"),

@@ -80,10 +80,11 @@ static struct str rest_of(struct str path, const struct place *place, struct str
     return (struct str){path.data + end, path.size - end};
 }
 
-/* A rule in another letter case counts only if the object has no field in the rule's own case. */
+/* A rule in another letter case counts only if the object has no field in the rule's own case.
+ * If it has one, *out_twin is that field's name. */
 static const struct pipeline_rule *find_rule(const struct walk *w, const struct place *place,
                                              const struct json *object, struct str name,
-                                             bool *out_has_inner)
+                                             bool *out_has_inner, struct str *out_twin)
 {
     const struct pipeline_rule *found = NULL;
     for (size_t i = 0; i < w->definition->rule_count; i++) {
@@ -93,8 +94,10 @@ static const struct pipeline_rule *find_rule(const struct walk *w, const struct 
             continue;
         struct str spelled = str_slice(rule->path, place->path.size, rule->path.size - rest.size);
         bool is_exact = str_eq(spelled, name);
-        if (!is_exact && has_member(w, object, spelled))
+        if (!is_exact && has_member(w, object, spelled)) {
+            *out_twin = spelled;
             continue;
+        }
         *out_has_inner |= rest.size > 0;
         found = rest.size == 0 && (is_exact || found == NULL) ? rule : found;
     }
@@ -200,7 +203,14 @@ static status walk_member(struct walk *w, const struct place *place, const struc
                           struct str name, const struct json *value)
 {
     bool has_inner = false;
-    const struct pipeline_rule *rule = find_rule(w, place, object, name, &has_inner);
+    struct str twin = STR("");
+    const struct pipeline_rule *rule = find_rule(w, place, object, name, &has_inner, &twin);
+    /* Otherwise this field would get the other's rule only in messages that lack the other. */
+    if (twin.size > 0 && rule == NULL && !has_inner && !w->is_type)
+        return FAIL(w->diag, INVALID,
+                    "the fields %.*s and %.*s differ only in letter case, and only the first has a "
+                    "rule: drop the second too, or rename it, if need be to its own name",
+                    STR_ARG(twin), STR_ARG(name));
     enum pipeline_action action = rule != NULL ? rule->action : PIPELINE_RENAME;
     struct place inner = {.out = place->out, .is_repeated = place->is_repeated};
     if (rule != NULL || has_inner)
