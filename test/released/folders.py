@@ -215,7 +215,8 @@ class Folder:
         peers = ",".join(f"{name}={address}" for name, address in members.items())
         now = self.clock.at(self.facts["made-ms"] + 1000)
         for name, address in members.items():
-            more = ["--node-name", name, "--peers", peers, "--peer-listen", address] if name else []
+            more = ["--node-name", name, "--peers", peers, "--peer-listen", address,
+                    *nodes.STEADY_LEADER] if name else []
             data = os.path.join(self.place, name or self.facts["data"])
             self.nodes.append(Node(self.binary, data, [*self.facts["flags"], *more],
                                    f"{self.place}/log", now))

@@ -29,6 +29,10 @@ SANITIZER_SPEAKS = re.compile(rb"Sanitizer|runtime error")
 START_TIMEOUT_S = 60.0  # a busy machine may take long
 STOP_TIMEOUT_S = 120.0
 LAST_STOP_S = 20.0 if SANITIZERS else 2.0  # only a sanitizer learns much from the last stop
+# For clusters whose tests are not about elections. A busy disk or processor can stall a node for
+# longer than the default timeout, and a commit that is under way then gets an unknown outcome.
+# Heartbeats at the default rate are also much of the CPU time of an idle cluster.
+STEADY_LEADER = ("--election-timeout", "2s", "--heartbeat", "200ms")
 PORTS, PORTS_A_BLOCK = range(10000, 32768), 32
 CLAIMS: list[socket.socket] = []  # one for each block of ports that is this process's
 UNUSED_PORTS: list[int] = []

@@ -24,7 +24,7 @@ from typing import Any, Self
 import minio
 import runner
 from balancer import Balancer
-from node import TARN, Node, Process, free_ports, stop_all, tail
+from node import STEADY_LEADER, TARN, Node, Process, free_ports, stop_all, tail
 from waiting import until
 
 PRODUCTION = {"simple": False, "production": True}[os.environ.get("TARN_SETUP", "simple")]
@@ -176,9 +176,7 @@ class World:
             node.command += [
                 "--node-name", node.name, "--peer-listen", f"127.0.0.1:{ports[node.name]}",
                 "--peers", ",".join(f"{name}=127.0.0.1:{port}" for name, port in ports.items()),
-                # On two busy cores the default would now and then change the leader in a test.
-                # Heartbeats at the default rate are much of the CPU time of an idle cluster.
-                "--election-timeout", "2s", "--heartbeat", "200ms", "--drain-wait", "1ms"]
+                *STEADY_LEADER, "--drain-wait", "1ms"]
         return nodes
 
     def _set_up(self, for_admin: bool) -> None:
