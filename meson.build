@@ -2,7 +2,7 @@
 #
 # The root of the build: flags and outside libraries, once for everybody.  src/meson.build turns
 # each folder of src/ into a static library and a dependency `<folder>_dep`; linking along those
-# dependencies is what keeps the layers of docs/ARCHITECTURE.md apart.
+# dependencies is what keeps the layers of docs/internals/architecture.md apart.
 
 project('tarn', 'c',
   version: '0.4.3',

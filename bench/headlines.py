@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Where each figure in the table of docs/benchmarks.md comes from."""
+"""Where each figure in the table of docs/reference/benchmarks.md comes from."""
 
 # The first cell of a row, and the benchmark, case and metric of its figure.
 HEADLINES: dict[str, tuple[str, str, str]] = {

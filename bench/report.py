@@ -7,7 +7,7 @@
 Between the markers of bench/results.md each benchmark has a section: the machine this runs on, the
 commit that is checked out, and tables made from the files. The sections of the benchmarks in the
 files are replaced, the others stay. So give all parts of `ingest`, or of `scale`, in one call. The
-rows of docs/benchmarks.md that headlines.py names get their new figure, too.
+rows of docs/reference/benchmarks.md that headlines.py names get their new figure, too.
 """
 
 import json
@@ -22,7 +22,7 @@ from headlines import HEADLINES
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TABLES = ROOT / "bench" / "results.md"
-SUMMARY = ROOT / "docs" / "benchmarks.md"
+SUMMARY = ROOT / "docs/reference/benchmarks.md"
 BEGIN, END = "<!-- results: begin.", "<!-- results: end -->"
 COLUMNS_MAX = 8
 

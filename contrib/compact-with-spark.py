@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compacts a table with Spark, as a task of `tarn worker --engine spark`: see docs/engines.md.
+"""Compacts a table with Spark, as a task of `tarn worker --engine spark`.
+
+See docs/guides/engine-workers.md.
 
 The catalog is told the task's fence with each request: a commit of Spark counts only as long as
 the task is this worker's.

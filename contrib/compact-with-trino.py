@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Compacts a table with Trino, as a task of `tarn worker --engine trino`: see docs/engines.md.
+"""Compacts a table with Trino, as a task of `tarn worker --engine trino`.
+
+See docs/guides/engine-workers.md.
 
 Trino takes a token for each session and sends that to the catalog: the task's fence goes along as
 one, and Trino's commit counts only as long as the task is this worker's.

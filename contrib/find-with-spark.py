@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds the files that an expiry, a purge or a removal of orphans may delete, with Spark.
 
-It does tasks of the kind `find-unneeded-files`: docs/unneeded-files.md has the protocol. It deletes
-nothing. Iceberg's own procedures would know neither tarn's grace times nor other tables.
+It does tasks of the kind `find-unneeded-files`: docs/reference/unneeded-files.md has the protocol.
+It deletes nothing. Iceberg's own procedures would know neither tarn's grace times nor other tables.
 
 A reported file may be deleted at once. So all is read before the first name is sent, and any doubt
 fails the task: tarn then does the work itself.

@@ -3,7 +3,7 @@
 """Rewrites the data files of a compaction with Polars: `tarn worker --rewriter polars`.
 
 It takes Polars' GPU engine if the task has an NVIDIA GPU, and its CPU engine otherwise.
-docs/rewriters.md has the protocol. The GPU engine has never run in tarn's tests.
+docs/reference/rewriters.md has the protocol. The GPU engine has never run in tarn's tests.
 """
 
 import array

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the programs for Spark and Trino share: the task, its plan, reports and the token.
 
-docs/workers.md says what a worker gives to a program. This needs nothing but Python 3.9.
+docs/guides/custom-worker.md says what a worker gives to a program. This needs only Python 3.9.
 """
 
 from __future__ import annotations

@@ -85,7 +85,7 @@ def collect(program: pathlib.Path, arch: str, release: Release) -> Contents:
         Entry(DOC + "LICENSE", ROOT / "LICENSE"),
         Entry(DOC + "CHANGELOG.md", ROOT / "CHANGELOG.md"),
         *below(program / "licenses", DOC + "licenses/"),
-        *(Entry(f"{DOC}docs/{page.name}", page) for page in (ROOT / "docs").glob("*.md")),
+        *below(ROOT / "docs", DOC + "docs/"),
         *(Entry(f"share/man/man1/{name}.gz", gz(text.encode())) for name, text in pages.items()),
         *(Entry(name, says("completion", shell).encode()) for shell, name in COMPLETIONS.items()),
     ]

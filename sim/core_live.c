@@ -22,7 +22,7 @@ static bool votes_for_sure(const struct raft_config *committed, uint64_t id)
 /*
  * Who votes only in a configuration that is not committed counts as dead: its log may be ahead of
  * the voters' and come from a leader that does not let it vote. Then it refuses them, does not
- * stand itself, and the group waits for whoever was left behind (docs/verification.md).
+ * stand itself, and the group waits for whoever was left behind (docs/internals/verification.md).
  */
 static bool is_half(struct core *core, const struct raft_config *config, uint8_t role,
                     const struct raft_config *committed, uint32_t without)

@@ -158,7 +158,8 @@ static struct str statement(struct deed_call *call, const char *action, const ch
                         action, deed_subject(user), privilege, tables[user]);
 }
 
-/* The members of a change of docs/access-api.md, or of several with braces between them. */
+/* The members of a change of docs/reference/access-api.md, or of several with braces between
+ * them. */
 static struct str change_of(struct deed_call *call)
 {
     const struct deed *deed = call->try->deed;

@@ -126,7 +126,7 @@ static bool counts(const struct json *record, const char *name, uint64_t wanted)
     return json_as_u64(json_get(record, name), &number) && number == wanted;
 }
 
-/* The hash covers the text before the last member: docs/audit.md. */
+/* The hash covers the text before the last member: docs/guides/audit-log.md. */
 static void chain(struct access_model *model, struct str record)
 {
     size_t tail = strlen(",\"hash\":\"\"}") + sizeof(model->hash);

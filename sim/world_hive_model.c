@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * world_hive_model.c - the rules of docs/hive.md over plain values. It calls nothing of the
- * catalog. A table holds its partitions and statistics, so here they cannot part from it.
+ * world_hive_model.c - the rules of docs/reference/hive.md over plain values. It calls nothing of
+ * the catalog. A table holds its partitions and statistics, so here they cannot part from it.
  */
 #include "sim/world_hive_internal.h"
 
-/* The cluster versions as docs/hive.md promises them, not as the catalog's constants have them. */
+/* The cluster versions as docs/reference/hive.md promises them, not as the catalog's constants have
+ * them. */
 enum { WITH_TABLES = 8, WITH_LEFTOVERS = 11, WITH_UNDROP = 12 };
 
 /* Whether another table than `id` lies in the folder. */

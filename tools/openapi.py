@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes openapi.yaml and the tables of docs/management-api.md from routes.def.
+"""Writes openapi.yaml and the tables of docs/reference/management-api.md from routes.def.
 
 With --check it writes nothing, and fails if either file is out of date.
 """
@@ -15,7 +15,7 @@ from typing import Any
 from routes import FOLDER, ROOT, Api, Fields, Route, Section, rows_of
 
 Json = dict[str, Any]
-PAGE = ROOT / "docs/management-api.md"
+PAGE = ROOT / "docs/reference/management-api.md"
 NOTICE = "tools/openapi.py writes the rest of this file from routes.def."
 SIMPLE: dict[str, Json] = {
     "string": {"type": "string"}, "boolean": {"type": "boolean"}, "any": {},
@@ -185,7 +185,8 @@ def main() -> int:
         FOLDER / "openapi.yaml": ["# SPDX-License-Identifier: Apache-2.0", f"# {NOTICE}",
                                   *yaml_lines(Document(api).whole())],
         PAGE: [PAGE.read_text().partition(mark)[0] + mark,
-               *(re.sub(r"docs/([\w-]+\.md)", r"[\1](\1)", line) for line in page_lines(api))]}
+               *(re.sub(r"docs/((?:\w+/)?([\w-]+\.md))", r"[\2](../\1)", line)
+                 for line in page_lines(api))]}
     for path, lines in wanted.items():
         text = "\n".join(lines) + "\n"
         if path.exists() and path.read_text() == text:

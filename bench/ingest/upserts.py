@@ -6,7 +6,7 @@
 
 DuckDB writes a table with `--keys` rows in files of a million. A pipeline first gets one message,
 for which it must build its index. Then it gets `--rows` JSON messages with keys drawn evenly from
-the whole table, so each commit deletes rows in every file. See docs/streams-upserts.md.
+the whole table, so each commit deletes rows in every file. See docs/guides/upserts.md.
 """
 
 import argparse

@@ -5,7 +5,7 @@ import json
 import pathlib
 import re
 
-CAPACITY = pathlib.Path(__file__).resolve().parents[2] / "docs" / "capacity.md"
+CAPACITY = pathlib.Path(__file__).resolve().parents[2] / "docs/operations/capacity.md"
 
 
 def say(case: str, metric: str, value: float, unit: str) -> None:

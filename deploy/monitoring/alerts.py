@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The alerts. generate.py writes them to alerts.yaml; docs/alerts.md has a section for each.
+"""The alerts. generate.py writes them to alerts.yaml. Each has a runbook in the manual.
 
 The nodes of one cluster have the same labels `job` and, in Kubernetes, `namespace`. Metrics that
 other programs have too (`up`, `http_server_…`) are joined with one that only a node of tarn has.
@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 
 class Alert(NamedTuple):
-    """One rule. `page` is its anchor in docs/alerts.md; the name is made from it."""
+    """One rule. `page` is its anchor in docs/operations/runbooks.md; the name is made from it."""
 
     page: str
     severity: str
@@ -38,7 +38,7 @@ RULED = ("full-disk|memory-at-limit|expired-certificate|diverged|slow-disk|lost-
 
 
 def condition(name: str) -> str:
-    """A node has a condition of this name (docs/conditions.md)."""
+    """A node has a condition of this name (docs/reference/conditions.md)."""
     return f'max by ({NODE}) (tarn_conditions{{condition=~"{name}"}}) > 0'
 
 

@@ -71,6 +71,7 @@ def rule_file(metrics: Metrics, docs: str) -> str:
         lines += [f"  - name: {group}", "    rules:"]
         for alert in members:
             names_in(alert.expression, alert.summary, metrics)
+            runbook = f"{docs}/operations/runbooks.md#{alert.page}"
             lines += [f"      - alert: {alert.name}",
                       f"        expr: {json.dumps(alert.expression)}",
                       f"        for: {alert.lasts}",
@@ -78,7 +79,7 @@ def rule_file(metrics: Metrics, docs: str) -> str:
                       f"          severity: {alert.severity}",
                       "        annotations:",
                       f"          summary: {json.dumps(alert.summary)}",
-                      f"          runbook_url: {json.dumps(f'{docs}/alerts.md#{alert.page}')}"]
+                      f"          runbook_url: {json.dumps(runbook)}"]
     return "\n".join(lines) + "\n"
 
 

@@ -5,7 +5,7 @@
 data: /var/lib/tarn
 
 # The catalog's address. An address for other machines needs TLS and client certificates: read
-# /usr/share/doc/tarn/docs/security.md. The user tarn must be able to read these files.
+# /usr/share/doc/tarn/docs/operations/tls.md. The user tarn must be able to read these files.
 #listen: 127.0.0.1:8181
 #tls:
 #  cert: /etc/tarn/node.crt

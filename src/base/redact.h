@@ -2,7 +2,7 @@
 #pragma once
 /*
  * redact.h - removes secrets from text: user and query of URLs, tokens, and the values of names
- * such as "password". docs/diagnosis.md lists the forms.
+ * such as "password". docs/operations/diagnosis.md lists the forms.
  */
 #include "base/str.h"
 

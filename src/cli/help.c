@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * help.c - `tarn help`, `--help` and docs/cli.md, all from commands.def, flags.def, settings.def.
+ * help.c - `tarn help`, `--help` and docs/reference/cli.md, all from commands.def, flags.def,
+ * settings.def.
  */
 #include "cli/help.h"
 

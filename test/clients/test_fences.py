@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tarn-Fence: only the holder of a lock writes (docs/fences.md)."""
+"""Tarn-Fence: only the holder of a lock writes (docs/guides/lock-table.md)."""
 
 import os
 import subprocess

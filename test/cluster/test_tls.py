@@ -90,7 +90,7 @@ def test_an_authority_is_replaced_without_restarts(group):
         each.extra = put_files(group, each, "old", ["old"])
         each.start()
     group.whole()
-    # As docs/security.md says: first everybody trusts both, then come the new certificates.
+    # As docs/operations/tls.md says: first everybody trusts both, then come the new certificates.
     for ca, bundle in (("old", ["old", "new"]), ("new", ["old", "new"]), ("new", ["new"])):
         for each in nodes:
             put_files(group, each, ca, bundle)

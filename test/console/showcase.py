@@ -28,7 +28,7 @@ SCHEMA = {"type": "struct", "schema-id": 0,
 
 
 def dotted(*levels: str) -> str:
-    """A name as docs/cli.md writes it."""
+    """A name as docs/reference/cli.md writes it."""
     return ".".join('"' + each.replace('"', '""') + '"' if "." in each or '"' in each else each
                     for each in levels)
 

@@ -248,8 +248,8 @@ def test_an_input_has_only_the_fields_of_its_kind():
 def test_every_kind_and_field_is_declared_and_documented():
     def read(path):
         return (runner.ROOT / path).read_text()
-    declared, page = read("src/state/jobs/kinds.def"), read("docs/jobs.md")
-    page += read("docs/large-tables.md")
+    declared, page = read("src/state/jobs/kinds.def"), read("docs/concepts/maintenance.md")
+    page += read("docs/operations/large-tables.md")
     manual = "".join(file.read_text() for file in (runner.ROOT / "docs").glob("*.md"))
     kinds = re.findall(r'^\w+_KIND\(\w+, "(.*?)"', declared, re.M)
     assert kinds and [kind for kind in kinds if f"`{kind}`" not in manual] == []

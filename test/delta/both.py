@@ -81,7 +81,7 @@ class Formats(Lake):
                                          properties=properties, **more)
 
     def as_iceberg(self, name, snapshot=None):
-        """to_arrow() fails on files that deltalake has rewritten: docs/compatibility.md."""
+        """to_arrow() fails on files that deltalake rewrote: docs/reference/compatibility.md."""
         return self.table(name).scan(snapshot_id=snapshot).to_arrow_batch_reader().read_all()
 
     # --- as Delta ---

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Column mapping, and files whose columns differ from the table's: docs/delta-columns.md."""
+"""Column mapping, and files with other columns than the table: docs/reference/delta-columns.md."""
 
 import decimal
 import json

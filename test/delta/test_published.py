@@ -69,7 +69,7 @@ def test_types_and_hidden_partitions():
     # Bounds must not hide these rows.
     assert ids(by_path(folder, "real > 5")) == [1]
     assert ids(by_path(folder, "local > '2024-05-06 07:08:09.9995'")) == [1, 3]
-    lake.catalog.drop_table("ns.types")  # its columns stop DuckDB: docs/compatibility.md
+    lake.catalog.drop_table("ns.types")  # its columns stop DuckDB: docs/reference/compatibility.md
 
 
 def test_deletes_become_vectors():

@@ -59,7 +59,8 @@ def named(group: Group, fault: str, size: int, *flags: str) -> tuple[faults.Scen
     earliest = begun[0] - (2 * 86400 if fault == "expired-certificate" else 12)
     expect(earliest <= since <= end, f"it began at {begun[0]}: {first}")
     expect(first["evidence"] and first["advice"] and "symptom-of" not in first, first)
-    expect(first["page"] == f"docs/alerts.md#{fault}" and has_page(first["page"]), first)
+    page = f"docs/operations/runbooks.md#{fault}"
+    expect(first["page"] == page and has_page(page), first)
     print(f"      {end - begun[0]:5.1f} s from the fault to: {first['summary']}", flush=True)
     if "TARN_DIAGNOSIS_TIMES" in os.environ:
         with open(os.environ["TARN_DIAGNOSIS_TIMES"], "a", encoding="utf-8") as file:

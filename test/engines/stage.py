@@ -18,7 +18,8 @@ from runner import Skip  # noqa: E402
 
 
 HOME = os.path.join(ROOT, ".cache", "engines")  # what test/engines/setup brought
-# With several threads, PyIceberg sends a request unsigned now and then: docs/compatibility.md.
+# With several threads, PyIceberg sends a request unsigned now and then:
+# docs/reference/compatibility.md.
 os.environ["PYICEBERG_MAX_WORKERS"] = "1"
 
 

@@ -148,7 +148,7 @@ def test_no_upgrade_of_a_degraded_cluster(group: Group) -> None:
 
 
 def test_more_and_fewer_voters(group: Group) -> None:
-    """The steps of docs/kubernetes.md."""
+    """The steps of docs/operations/kubernetes.md."""
     with installed(group, antiAffinity="preferred", minReadySeconds=0) as release:
         with under_load(release, "three, five and three voters"):
             release.helm("upgrade", replicas=5)

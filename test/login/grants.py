@@ -240,8 +240,8 @@ def any_file_follows_any_other(terminal: Terminal) -> None:
 def manual_lists_the_operations(terminal: Terminal) -> None:
     table = "".join(f"| `{row['operation']}` | {row['object']} | {row['needs']} |\n"
                     for row in terminal.json("access operations"))
-    manual = (Path(__file__).resolve().parents[2] / "docs" / "access-api.md").read_text()
-    assert manual.endswith(f"| --- |\n{table}"), f"docs/access-api.md should end with:\n{table}"
+    manual = (Path(__file__).resolve().parents[2] / "docs/reference/access-api.md").read_text()
+    assert manual.endswith(f"| --- |\n{table}"), f"access-api.md should end with:\n{table}"
 
 
 def stop_a_user(terminal: Terminal) -> None:

@@ -9,7 +9,7 @@ context ends or `scene.heal()` is called. The nodes run until the group is close
 number of nodes. `before` is called with the scene while it is still healthy.
 
 Faults touch only the processes and folders of the group. Their names are the anchors of
-docs/alerts.md.
+docs/operations/runbooks.md.
 """
 
 import base64

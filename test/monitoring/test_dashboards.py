@@ -54,7 +54,7 @@ def test_unknown_names_are_refused(group: Group) -> None:
 
 
 def test_each_alert_has_its_page(group: Group) -> None:
-    page = text_of(ROOT, "docs", "alerts.md")
+    page = text_of(ROOT, "docs/operations/runbooks.md")
     sections = {title.lower().replace(" ", "-"): body for title, body in
                 re.findall(r"^## (.*)\n((?:(?!## ).*\n)*)", page, re.MULTILINE)}
     expect(sorted(sections) == sorted(each.page for each in alerts.ALERTS), list(sections))
@@ -62,7 +62,7 @@ def test_each_alert_has_its_page(group: Group) -> None:
     for alert in alerts.ALERTS:
         expect(f"`{alert.name}` ({alert.severity})" in sections[alert.page], alert.name)
     metrics = generate.read_metrics(group.binary)
-    for name in re.findall(r"`(tarn_\w+)", page + text_of(ROOT, "docs", "monitoring.md")):
+    for name in re.findall(r"`(tarn_\w+)", page + text_of(ROOT, "docs/operations/monitoring.md")):
         expect(name in metrics or f"{name}_count" in metrics, f"the docs name {name}")
 
 

@@ -131,7 +131,7 @@ def refusal(call, *arguments, **more):
 
 
 class Program:
-    """A worker that says what the test wants, by docs/unneeded-files.md."""
+    """A worker that says what the test wants, by docs/reference/unneeded-files.md."""
 
     def __init__(self, lake, queue="tables"):
         self.lake = lake.changed(token=lake.world.worker_token)

@@ -15,7 +15,7 @@ from waiting import until
 from streams import PATIENCE_S, Streams, lake
 
 SEED = int(os.environ.get("SEED", "1"))
-MANUAL = os.path.join(os.path.dirname(__file__), "..", "..", "docs", "streams-changes.md")
+MANUAL = os.path.join(os.path.dirname(__file__), "..", "..", "docs/reference/cdc.md")
 KEYS, ROUNDS = 40, 6
 # Besides changes of rows, each table gets these, one a round. `calm` must end equal.
 ALTERS = {"calm": ["add", "add", "drop", "widen"], "moved": ["add"],

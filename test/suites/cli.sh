@@ -130,7 +130,7 @@ check "bash completes their flags" 0 "--purge" completes tarn table rm --pu
 check "zsh knows synonyms" 0 "'table drop'*|'table rm'*" "$TARN" completion zsh
 check "fish knows synonyms" 0 "from table' -a rm " "$TARN" completion fish
 "$TARN" help --markdown >"$folder/cli.md"
-check "docs/cli.md is fresh" 0 "" diff docs/cli.md "$folder/cli.md"
+check "docs/reference/cli.md is fresh" 0 "" diff docs/reference/cli.md "$folder/cli.md"
 
 # --- with a node ---
 start_node "$folder/data"

@@ -9,7 +9,7 @@ set -eu
 [ $# != 0 ] || part "the cluster demo" "$PYTHON" "$root/demo/cluster.py" --json --chaos \
   --nodes "${CLUSTER_NODES:-3}" --seconds "${CLUSTER_SECONDS:-20}"
 # A busy disk can stall a node for most of a second. With the default timeout the leader then
-# changes, and a command that was under way gets an unknown outcome. docs/cluster.md advises this
+# changes, and a command that was under way gets an unknown outcome. The manual advises this
 # setting for such machines. The demo above and the tests of pulses keep the default.
 export TARN_ELECTION_TIMEOUT=2s
 part "test/cluster" "$PYTHON" "$root/test/cluster/main.py" "$@"

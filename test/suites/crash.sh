@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# kill -9, power cuts, full disks and limits of a whole server: see docs/durability.md.
+# kill -9, power cuts, full disks and limits of a whole server: see docs/concepts/durability.md.
 # `./dev test --all` makes twice as many rounds, and `--long` ten times the rounds and cuts of that.
 
 set -eu

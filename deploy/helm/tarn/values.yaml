@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values. values.schema.json refuses other keys.
+# docs/operations/kubernetes.md explains these values. values.schema.json refuses other keys.
 
 image:
   repository: ""  # required: where you pushed the image of `./dev package`
@@ -25,7 +25,7 @@ persistence:
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
-# Settings of `tarn serve` (docs/cli.md), by the names of their flags.
+# Settings of `tarn serve` (docs/reference/cli.md), by the names of their flags.
 settings:
   election-timeout: 2s  # pods share their machines, and stall longer than tarn's default allows
 antiAffinity: required  # "preferred" lets two nodes share a machine, and fail together
@@ -81,9 +81,9 @@ workers:
     terminationGracePeriodSeconds: 300
     image: ""  # a whole reference: an image with tarn and your programs
     # spark, trino or polars: it does the compactions of this queue. `image` is then one of yours
-    # with Python, and Spark or Polars; tarn is copied into it. See docs/engines.md.
+    # with Python, and Spark or Polars; tarn is copied into it. See docs/guides/engine-workers.md.
     engine: ""
-    gpus: 0  # of each pod; see docs/gpus.md
+    gpus: 0  # of each pod; see docs/guides/gpus.md
     gpuResource: nvidia.com/gpu
     runAsUser: 0  # a user that the image knows, which Spark needs; 0: that of podSecurityContext
     driverFrom: []  # list of NetworkPolicyPeer: Spark's executors, which connect to the worker

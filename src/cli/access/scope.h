@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * scope.h - the object of a grant, as words ("table shop.orders") and as JSON (docs/access-api.md).
+ * scope.h - the object of a grant, as words ("table shop.orders") and as JSON
+ * (docs/reference/access-api.md).
  */
 #include "io/catalog/name.h"
 

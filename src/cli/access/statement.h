@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * statement.h - a grant or a forbid, as words and as JSON (docs/access-api.md).
+ * statement.h - a grant or a forbid, as words and as JSON (docs/reference/access-api.md).
  *
  * Subjects and conditions have one form each, so two statements that mean the same are equal.
  */

@@ -36,7 +36,7 @@ static status check_folder(struct cli *cli, const char *folder, struct diag *dia
         FAIL(diag, USAGE, "%s has etcd's data, which tarn does not serve as it is", folder);
     (void)FAIL(diag, USAGE,
                "start with another --data-dir, then run `tarn import --uri CLIENT-URL --from-etcd` "
-               "with a snapshot or with member/snap/db (docs/from-etcd.md)");
+               "with a snapshot or with member/snap/db (docs/guides/replace-etcd.md)");
     return failed;
 }
 

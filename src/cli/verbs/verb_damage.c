@@ -111,7 +111,8 @@ static void print_losses(struct cli *cli, const struct json *found)
                       json_u64_or(found, "unchecked-files", 0));
     if (count == 0)
         (void)fputs("the branch main has lost no file, so there is nothing to repair\n"
-                    "for damage to other refs, old snapshots or a Delta log, see docs/damage.md\n",
+                    "for damage to other refs, old snapshots or a Delta log, see "
+                    "docs/guides/repair-table.md\n",
                     cli->out);
     else
         (void)fprintf(cli->out, "%" PRIu64 " files with %" PRIu64 " rows are lost\n", count,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * oidc_setting.c - the text of --oidc: NAME=ISSUER_URL,OPTION=VALUE,... for each issuer, with a
- * semicolon between issuers. docs/oidc.md describes the options.
+ * semicolon between issuers. docs/guides/identity-provider.md describes the options.
  */
 #include "server/auth/oidc_internal.h"
 
@@ -16,7 +16,8 @@ enum {
     CHECK_BYTES_MAX = 1 << 20
 };
 
-static const char form[] = "write NAME=ISSUER_URL,audience=AUDIENCE (docs/oidc.md)";
+static const char form[] =
+    "write NAME=ISSUER_URL,audience=AUDIENCE (docs/guides/identity-provider.md)";
 
 /* --- URLs --- */
 

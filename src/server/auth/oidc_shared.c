@@ -16,8 +16,8 @@ static const struct shared {
     {"token.actions.githubusercontent.com",
      "repository_owner_id repository_owner repository_id repository enterprise_id enterprise sub "
      "workflow_ref",
-     "add require=repository_owner_id=ID (docs/providers.md)"},
-    {GOOGLE, "hd email sub", "add require=hd=DOMAIN (docs/providers.md)"},
+     "add require=repository_owner_id=ID (docs/reference/providers.md)"},
+    {GOOGLE, "hd email sub", "add require=hd=DOMAIN (docs/reference/providers.md)"},
     {"gitlab.com", "namespace_id namespace_path project_id project_path groups_direct sub",
      "add require=namespace_id=ID"},
     {"app.terraform.io", "terraform_organization_id terraform_organization_name sub",
@@ -28,9 +28,9 @@ static const struct shared {
     /* The tenant of all personal accounts of Microsoft. */
     {ENTRA "9188040d-6c67-4c5b-b112-36a304b66dad/v2.0", "oid sub", "add require=oid=ID"},
     {ENTRA "consumers/v2.0", "oid sub", "add require=oid=ID"},
-    {ENTRA "common", "tid", "use the URL of your tenant (docs/providers.md)"},
-    {ENTRA "{tenantid}/v2.0", "tid", "use the URL of your tenant (docs/providers.md)"},
-    {"sts.windows.net/common", "tid", "use the URL of your tenant (docs/providers.md)"},
+    {ENTRA "common", "tid", "use the URL of your tenant (docs/reference/providers.md)"},
+    {ENTRA "{tenantid}/v2.0", "tid", "use the URL of your tenant (docs/reference/providers.md)"},
+    {"sts.windows.net/common", "tid", "use the URL of your tenant (docs/reference/providers.md)"},
 };
 static const struct shared all_tenants = {
     "", "tid", "add require=tid=TENANT_ID for each tenant, or use the URL of your tenant"};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * damage.h - the condition table-damaged (docs/damage.md).
+ * damage.h - the condition table-damaged (docs/guides/repair-table.md).
  *
  * The newest task verify-table of a table decides: it raises the condition or ends it. Tasks are in
  * the replicated state, so the verdict outlives restarts and changes of the leader. Workers that

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * bundle.h - what was collected from some nodes, and its form as an archive. docs/diagnosis.md
- * describes the files.
+ * bundle.h - what was collected from some nodes, and its form as an archive.
+ * docs/operations/diagnosis.md describes the files.
  */
 #include "server/recorder/record.h"
 

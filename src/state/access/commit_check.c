@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * commit_check.c - which privileges the updates of a commit need (docs/access.md has the table).
+ * commit_check.c - which privileges the updates of a commit need (docs/guides/access-control.md has
+ * the table).
  *
  * U1  An update that is unknown or malformed needs `alter`. The catalog refuses it later.
  * U2  An append is recognized by the commit alone: it asserts the head of its branch, and its

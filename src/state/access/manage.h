@@ -2,7 +2,7 @@
 #pragma once
 /*
  * manage.h - changes of roles and grants, and questions about them. Bodies and answers are those of
- * docs/access-api.md. Each function checks what its caller needs.
+ * docs/reference/access-api.md. Each function checks what its caller needs.
  */
 #include "state/access/access.h"
 

@@ -67,7 +67,7 @@ status access__exists(struct access_context *access, const struct key *key, bool
 
 /* The warehouse, namespace or object that has `depth` ids in its path; 0: the server. */
 struct access_object access__above(const struct access_object *object, size_t depth);
-/* The forms of docs/access-api.md. */
+/* The forms of docs/reference/access-api.md. */
 status access__object_read(struct access_context *access, const struct json *json,
                            struct access_object *out);
 void access__object_write(struct json_writer *w, const struct access_object *object);

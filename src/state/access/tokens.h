@@ -12,7 +12,7 @@ struct access_new_token {
     struct str hash; /* ACCESS_HASH_SIZE bytes */
 };
 
-/* Bodies and answers are those of docs/access-api.md. */
+/* Bodies and answers are those of docs/reference/access-api.md. */
 status access_token_create(struct access_context *access, const struct json *body,
                            const struct access_new_token *token, struct buf *answer);
 status access_token_list(struct access_context *access, struct buf *answer);

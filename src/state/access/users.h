@@ -2,7 +2,7 @@
 #pragma once
 /*
  * users.h - users, roles and permissions as etcd's Auth service sees them. They are tarn's own
- * subjects, roles and grants; only passwords are new. docs/etcd-users.md has the rules.
+ * subjects, roles and grants; only passwords are new. docs/reference/etcd-users.md has the rules.
  */
 #include "state/access/access.h"
 

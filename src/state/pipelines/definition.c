@@ -353,7 +353,7 @@ static status check_kafka_setting(const struct reading *r, struct str name,
     int place = place_of(names, name);
     if (place < 0)
         return FAIL(r->diag, INVALID,
-                    "\"kafka-settings\" cannot have \"%.*s\": docs/streams-brokers.md lists the "
+                    "\"kafka-settings\" cannot have \"%.*s\": docs/reference/kafka.md lists the "
                     "settings that keep exactly-once",
                     STR_ARG(str_cut(name, 80)));
     const struct kafka_setting *setting = &kafka_settings[place];

@@ -4,7 +4,7 @@
  * definition.h - what a user says about a pipeline: its source, its format and its tables.
  *
  * The server checks a definition with the same function that a worker reads it with.
- * docs/streams.md describes each member.
+ * docs/reference/pipelines.md describes each member.
  */
 #include "base/json.h"
 

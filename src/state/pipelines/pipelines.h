@@ -5,7 +5,8 @@
  *
  * A pipeline moves the messages of topics into tables. Its offsets are rows beside those of
  * the tables, and all functions write to the caller's batch. So the log entry that makes a snapshot
- * visible also moves the offsets. docs/streams-api.md has the JSON of requests and answers.
+ * visible also moves the offsets. docs/reference/pipeline-api.md has the JSON of requests and
+ * answers.
  */
 #include "state/catalog/catalog.h"
 #include "state/jobs/jobs.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * meters.h - what each resource holds and has used, as rows of the state (docs/cost.md).
+ * meters.h - what each resource holds and has used, as rows of the state (docs/guides/costs.md).
  *
  * A resource has a meter: its bytes now, and how they were found. It has a row for each day on
  * which something was added or has changed. The bytes of a day hold until the next day that has

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * worth.c - estimates what maintenance costs and saves. The speed of a compaction is that of
- * decoding and encoding every row (docs/benchmarks.md).
+ * decoding and encoding every row (docs/reference/benchmarks.md).
  */
 #include "state/usage/worth.h"
 

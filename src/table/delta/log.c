@@ -122,11 +122,11 @@ status delta_log_list(struct foreign_store *store, struct arena *arena, struct d
 
 static status lacks_commits(int32_t code, int64_t before, struct diag *diag)
 {
-    return diag_fail(diag, code, __FILE__, __LINE__,
-                     "the Delta log lacks commits before version %" PRId64
-                     ", and a checkpoint that "
-                     "replaces them. Restore the checkpoint or the commits, or see docs/damage.md",
-                     before);
+    return diag_fail(
+        diag, code, __FILE__, __LINE__,
+        "the Delta log lacks commits before version %" PRId64 ", and a checkpoint that "
+        "replaces them. Restore the checkpoint or the commits, or see docs/guides/repair-table.md",
+        before);
 }
 
 status delta_listing_check(const struct delta_listing *listing, int64_t hinted, struct diag *diag)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * properties.h - the properties of an Iceberg table that give it a Delta log (docs/delta.md).
+ * properties.h - the properties of an Iceberg table that give it a Delta log
+ * (docs/reference/delta.md).
  */
 #include "base/json.h"
 #include "table/foreign/properties.h"

@@ -180,7 +180,7 @@ static const char *why_other_type(const struct check *check, const struct parque
                ? "has a type that Iceberg cannot read as the table's. If the column was "
                  "widened, rewrite the files with Delta's REORG, or with " FOREIGN_REWRITE_HINT
                : "has a type that Iceberg cannot read as the table's. To widen a column in "
-                 "this way, see docs/delta-columns.md";
+                 "this way, see docs/reference/delta-columns.md";
 }
 
 static status check_leaf(const struct check *check, const struct foreign_column *column,
@@ -291,12 +291,13 @@ static status check_node(const struct check *check, const struct foreign_column 
 {
     if (check->has_ids && lacks_inner_id(node) && !check->columns->allows_missing_ids &&
         !check->columns->will_be_rewritten)
-        return refuse(check, node,
-                      check->footer->is_new
-                          ? "is a list or map without field ids inside, which Iceberg's readers "
-                            "get wrong. Write as Iceberg, or see docs/delta-columns.md for Spark"
-                          : "is a list or map without field ids inside, which Iceberg's readers "
-                            "get wrong. The files must be rewritten: " FOREIGN_REWRITE_HINT);
+        return refuse(
+            check, node,
+            check->footer->is_new
+                ? "is a list or map without field ids inside, which Iceberg's readers "
+                  "get wrong. Write as Iceberg, or see docs/reference/delta-columns.md for Spark"
+                : "is a list or map without field ids inside, which Iceberg's readers "
+                  "get wrong. The files must be rewritten: " FOREIGN_REWRITE_HINT);
     check->footer->partition_columns += column->is_partition;
     check->footer->has_shredded_variants |=
         column->type.kind == SCHEMA_VARIANT && parquet_child(node, STR("typed_value")) != NULL;

@@ -322,7 +322,7 @@ static status rewrite(struct run *run, struct rewritten_manifests *out)
 }
 
 /* Whether a partition spec is left only in manifests without live files. Such a manifest still
- * confuses DuckDB (docs/compatibility.md), so a snapshot without it is worth a commit. */
+ * confuses DuckDB (docs/reference/compatibility.md), so a snapshot without it is worth a commit. */
 static bool has_dead_spec(const struct run *run, const struct manifest_file *lines, size_t count)
 {
     for (size_t i = 0; i < count && run->part_count > 0; i++) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rows_value.c - JSON values as values of Iceberg's types. docs/streams-schemas.md has the rules.
+ * rows_value.c - JSON values as values of Iceberg's types. docs/reference/pipeline-schemas.md has
+ * the rules.
  *
  * I1  A value is stored as it was sent, or it is refused. The exceptions: a fraction with no more
  *     digits than doubles are written with becomes the nearest double, and those of rows_time.c.

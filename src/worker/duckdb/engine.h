@@ -77,7 +77,7 @@ struct engine_parting {
     void *context;
 };
 
-/* A program that rewrites the rows in the library's place (docs/rewriters.md). */
+/* A program that rewrites the rows in the library's place (docs/reference/rewriters.md). */
 struct engine_program {
     /* `request` is a JSON object. `out` is the program's answer, in the arena; NULL: none. */
     status (*run)(void *context, struct str request, struct arena *arena, struct diag *diag,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * program_request.c - what a rewriting program gets (docs/rewriters.md).
+ * program_request.c - what a rewriting program gets (docs/reference/rewriters.md).
  *
  * The program knows nothing of Iceberg. So each input has exactly the columns of the result. A file
  * that differs is written anew with all its rows, so that positions stay what they were.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * ingest_report.c - a task's reports to the catalog, and the catalog's answers. The
- * protocol is in docs/streams-api.md.
+ * protocol is in docs/reference/pipeline-api.md.
  */
 #include "worker/ingest/ingest_connect.h"
 #include "worker/ingest/ingest_internal.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * find_unneeded.c - the kind `find-unneeded-files`: reads manifests and lists folders for an
- * expiry, a purge or a search for orphans of the leader. docs/unneeded-files.md has the protocol.
+ * expiry, a purge or a search for orphans of the leader. docs/reference/unneeded-files.md has the
+ * protocol.
  *
  * F1  A reported file may be deleted at once. So all needed manifests are read before the first
  *     name is sent, and a leaving manifest is read to its end before its first name is.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Kills, power cuts, full disks and other misfortunes of a whole server: see docs/durability.md.
+"""Kills, power cuts and full disks of a whole server: see docs/concepts/durability.md.
 
 A failure prints the seed that repeats its choices (not its timing) and keeps its folder.
 """

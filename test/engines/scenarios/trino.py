@@ -127,7 +127,7 @@ class Engine(Server):
         found = {"Trino": self.sql(f"SELECT * FROM {name}"), "DuckDB": self.lake.duckdb_rows(name)}
         try:
             found["PyIceberg"] = self.lake.rows(name)
-        except OSError as error:  # it cannot read Trino's delete files: docs/compatibility.md
+        except OSError as error:  # Trino's delete files: docs/reference/compatibility.md
             if "DictAccumulator for DeltaLengthByteArrayDecoder" not in str(error):
                 raise
         for who, rows in found.items():

@@ -23,7 +23,7 @@ void access_fixture_close(struct access_fixture *fixture);
 /* `user` is that of an identity provider, or "admin". `name` is "a" or "a.t". */
 status access_fixture_request(struct access_fixture *fixture, const char *user, enum catalog_op op,
                               const char *name, struct str body);
-/* A route of docs/access-api.md. */
+/* A route of docs/reference/access-api.md. */
 status access_fixture_manage(struct access_fixture *fixture, const char *user,
                              enum access_rule_id rule, struct str body);
 /* Deletes the rows of dropped tables. */

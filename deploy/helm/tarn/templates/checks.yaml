@@ -1,7 +1,7 @@
 {{- /* Refuses values and moments that would harm the cluster. It makes no object. */ -}}
 {{- $values := .Values -}}
 {{- if not $values.image.repository -}}
-{{- fail "image.repository is not set. Build the image (docs/install.md), push it to your registry, and name it there." -}}
+{{- fail "image.repository is not set. Build the image (docs/start/install.md), push it to your registry, and name it there." -}}
 {{- end -}}
 {{- if not $values.warehouses -}}
 {{- fail "warehouses is empty. Name a place that all pods reach, for example --set warehouses.lake=s3://my-bucket/lake." -}}

@@ -57,7 +57,7 @@ void page_pipelines(struct visit *visit);
 void page_pipeline(struct visit *visit);
 /* page_grants.c */
 void page_grants(struct visit *visit);
-/* An object of docs/access-api.md, with a link if the visitor may open it. */
+/* An object of docs/reference/access-api.md, with a link if the visitor may open it. */
 void page_object(struct visit *visit, const struct json *object);
 /* page_audit.c */
 void page_audit(struct visit *visit);

@@ -92,7 +92,7 @@ bool visit_matches(struct visit *visit, const struct json *item);
 
 /* For rules about the server. */
 bool visit_passes(struct visit *visit, enum access_rule_id rule);
-/* An object of docs/access-api.md as JSON. `name` is as on the command line, or empty. */
+/* An object of docs/reference/access-api.md as JSON. `name` is as on the command line, or empty. */
 struct str visit_object(struct visit *visit, struct str type, struct str warehouse,
                         struct str name);
 bool visit_may(struct visit *visit, const char *privilege, struct str object);

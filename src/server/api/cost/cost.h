@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * cost.h - what the files of the routes /management/v1/cost share (docs/cost.md).
+ * cost.h - what the files of the routes /management/v1/cost share (docs/guides/costs.md).
  */
 #include "io/catalog/name.h"
 #include "server/api/manage/manage_internal.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * etcd.h - etcd's API (v3) over a node, as gRPC and as its JSON gateway. docs/coordination.md says
- * what is offered; README.md in this folder says how.
+ * etcd.h - etcd's API (v3) over a node, as gRPC and as its JSON gateway. docs/reference/etcd.md
+ * says what is offered; README.md in this folder says how.
  */
 #include "base/log.h"
 #include "io/net/http/grpc.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * hive.h - the Hive Metastore's Thrift API (docs/hive.md).
+ * hive.h - the Hive Metastore's Thrift API (docs/reference/hive.md).
  */
 #include "io/net/http/http_server.h"
 #include "io/net/pool.h"

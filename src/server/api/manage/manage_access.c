@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_access.c - the routes of docs/access-api.md. state/access/ does their work.
+ * manage_access.c - the routes of docs/reference/access-api.md. state/access/ does their work.
  */
 #include "server/api/manage/manage_internal.h"
 #include "server/auth/credentials.h"

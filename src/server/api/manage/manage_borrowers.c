@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_borrowers.c - the tables for which the files of a table are kept (docs/deletion.md).
+ * manage_borrowers.c - the tables for which the files of a table are kept
+ * (docs/concepts/deletion.md).
  */
 #include "server/api/manage/manage_internal.h"
 #include "server/background/removal/gate.h"

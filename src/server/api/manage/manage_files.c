@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * manage_files.c - why a file was deleted or is kept, and the paths that an owner has restored
- * (docs/deletion.md).
+ * (docs/concepts/deletion.md).
  */
 #include "server/api/manage/manage_internal.h"
 #include "server/background/removal/file_users.h"

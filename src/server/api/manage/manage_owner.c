@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_owner.c - whether the cluster owns a warehouse, and its take-over (docs/deletion.md).
+ * manage_owner.c - whether the cluster owns a warehouse, and its take-over
+ * (docs/concepts/deletion.md).
  */
 #include "server/api/manage/manage_internal.h"
 #include "server/background/removal/gate.h"

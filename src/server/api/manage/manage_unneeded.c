@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * manage_unneeded.c - the requests of a worker that finds unneeded files (docs/unneeded-files.md).
+ * manage_unneeded.c - the requests of a worker that finds unneeded files
+ * (docs/reference/unneeded-files.md).
  *
  * They change no row. They are commands so that they reach the leader, and so that the fence and
  * the rights are checked in its newest state.

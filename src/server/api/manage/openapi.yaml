@@ -13,18 +13,18 @@ security:
   - {"bearer": []}
   - {}
 "tags":
-  - {"name": "The server", "description": "See docs/conditions.md."}
-  - {"name": "Warehouses", "description": "See docs/catalog.md."}
-  - {"name": "Deletion", "description": "See docs/deletion.md."}
-  - {"name": "Tables", "description": "See docs/catalog.md."}
-  - {"name": "Webhooks", "description": "See docs/events.md."}
-  - {"name": "Pipelines", "description": "See docs/streams-api.md."}
-  - {"name": "Costs", "description": "See docs/cost.md."}
-  - {"name": "Jobs", "description": "See docs/jobs.md."}
-  - {"name": "Workers", "description": "See docs/workers.md."}
-  - {"name": "Access", "description": "See docs/access-api.md."}
-  - {"name": "Polaris catalogs", "description": "See docs/catalog.md."}
-  - {"name": "Policies", "description": "See docs/jobs.md."}
+  - {"name": "The server", "description": "See docs/reference/conditions.md."}
+  - {"name": "Warehouses", "description": "See docs/reference/iceberg.md."}
+  - {"name": "Deletion", "description": "See docs/concepts/deletion.md."}
+  - {"name": "Tables", "description": "See docs/reference/iceberg.md."}
+  - {"name": "Webhooks", "description": "See docs/guides/change-feed.md."}
+  - {"name": "Pipelines", "description": "See docs/reference/pipeline-api.md."}
+  - {"name": "Costs", "description": "See docs/guides/costs.md."}
+  - {"name": "Jobs", "description": "See docs/concepts/maintenance.md."}
+  - {"name": "Workers", "description": "See docs/guides/custom-worker.md."}
+  - {"name": "Access", "description": "See docs/reference/access-api.md."}
+  - {"name": "Polaris catalogs", "description": "See docs/reference/iceberg.md."}
+  - {"name": "Policies", "description": "See docs/concepts/maintenance.md."}
 "paths":
   "/management/v1/info":
     "get":
@@ -1460,7 +1460,7 @@ components:
   schemas:
     AccessChange:
       "type": "object"
-      description: "One change; docs/access-api.md says which fields each action needs."
+      description: "One change; docs/reference/access-api.md says which fields each action needs."
       additionalProperties: true
       required: ["action"]
       properties:
@@ -1481,7 +1481,7 @@ components:
       properties:
         changes: {"type": "array", "items": {"$ref": "#/components/schemas/AccessChange"}, "description": "Give at most 10,000 changes, and at most 100 of drop-role and revoke-all."}
         dry-run: {"type": "boolean"}
-        as-written: {"type": "boolean", "description": "True accepts subjects that look like mistakes; see docs/identity.md."}
+        as-written: {"type": "boolean", "description": "True accepts subjects that look like mistakes; see docs/guides/tokens.md."}
     AccessExplanation:
       "type": "object"
       description: "A decision, with the statements that led to it."
@@ -1629,7 +1629,7 @@ components:
         records: {"type": "array", "items": {"$ref": "#/components/schemas/AuditRecord"}}
     AuditRecord:
       "type": "object"
-      description: "A change or a refusal; docs/audit.md explains the fields."
+      description: "A change or a refusal; docs/guides/audit-log.md explains the fields."
       additionalProperties: true
       required: ["sequence", "index", "time", "operation", "previous", "hash", "outcome"]
       properties:
@@ -2260,7 +2260,7 @@ components:
       properties:
         "name": {"type": "string"}
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -2291,7 +2291,7 @@ components:
       properties:
         "name": {"type": "string"}
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -2460,7 +2460,7 @@ components:
         definition: {"allOf": [{"$ref": "#/components/schemas/PipelineDefinition"}], "description": "It includes the secrets."}
     PipelineDefinition:
       "type": "object"
-      description: "What a pipeline reads and writes; docs/streams.md explains the fields and their defaults."
+      description: "What a pipeline reads and writes; docs/reference/pipelines.md explains the fields and their defaults."
       additionalProperties: true
       required: ["name", "brokers", "table", "namespace"]
       properties:
@@ -2472,23 +2472,23 @@ components:
         topic-pattern: {"type": "string"}
         "start": {"type": "string", "description": "It is earliest, latest, or a time in RFC 3339."}
         security: {"type": "string", "x-extensible-enum": ["plaintext", "tls", "sasl", "sasl-tls"], "description": "Known values are plaintext, tls, sasl, sasl-tls."}
-        sasl-mechanism: {"type": "string", "description": "See docs/streams-brokers.md."}
-        sasl-user: {"type": "string", "description": "See docs/streams-brokers.md."}
-        ca-certificate: {"type": "string", "description": "See docs/streams-brokers.md."}
-        client-certificate: {"type": "string", "description": "See docs/streams-brokers.md."}
-        token-url: {"type": "string", "description": "See docs/streams-brokers.md."}
-        token-scope: {"type": "string", "description": "See docs/streams-brokers.md."}
-        aws-region: {"type": "string", "description": "See docs/streams-brokers.md."}
-        pulsar-admin: {"type": "string", "description": "See docs/streams-pulsar.md."}
-        pulsar-namespace: {"type": "string", "description": "See docs/streams-pulsar.md."}
-        pulsar-subscription: {"type": "string", "description": "See docs/streams-pulsar.md."}
+        sasl-mechanism: {"type": "string", "description": "See docs/reference/kafka.md."}
+        sasl-user: {"type": "string", "description": "See docs/reference/kafka.md."}
+        ca-certificate: {"type": "string", "description": "See docs/reference/kafka.md."}
+        client-certificate: {"type": "string", "description": "See docs/reference/kafka.md."}
+        token-url: {"type": "string", "description": "See docs/reference/kafka.md."}
+        token-scope: {"type": "string", "description": "See docs/reference/kafka.md."}
+        aws-region: {"type": "string", "description": "See docs/reference/kafka.md."}
+        pulsar-admin: {"type": "string", "description": "See docs/guides/ingest-pulsar.md."}
+        pulsar-namespace: {"type": "string", "description": "See docs/guides/ingest-pulsar.md."}
+        pulsar-subscription: {"type": "string", "description": "See docs/guides/ingest-pulsar.md."}
         format: {"type": "string", "x-extensible-enum": ["json", "avro", "protobuf", "csv", "bytes", "debezium"], "description": "Known values are json, avro, protobuf, csv, bytes, debezium."}
-        registry: {"type": "string", "description": "See docs/streams-formats.md."}
-        registry-user: {"type": "string", "description": "See docs/streams-formats.md."}
-        registry-api: {"type": "string", "description": "See docs/streams-formats.md."}
-        registry-context: {"type": "string", "description": "See docs/streams-formats.md."}
-        registry-token-url: {"type": "string", "description": "See docs/streams-formats.md."}
-        registry-token-scope: {"type": "string", "description": "See docs/streams-formats.md."}
+        registry: {"type": "string", "description": "See docs/reference/message-formats.md."}
+        registry-user: {"type": "string", "description": "See docs/reference/message-formats.md."}
+        registry-api: {"type": "string", "description": "See docs/reference/message-formats.md."}
+        registry-context: {"type": "string", "description": "See docs/reference/message-formats.md."}
+        registry-token-url: {"type": "string", "description": "See docs/reference/message-formats.md."}
+        registry-token-scope: {"type": "string", "description": "See docs/reference/message-formats.md."}
         key-format: {"type": "string"}
         time-unit: {"type": "string"}
         csv-delimiter: {"type": "string"}
@@ -2502,7 +2502,7 @@ components:
         sort-by: {"type": "array", "items": {"type": "string"}}
         kafka-settings: {"type": "object", "additionalProperties": {"type": "string"}}
         properties: {"type": "object", "additionalProperties": {"type": "string"}}
-        rename: {"type": "object", "additionalProperties": {"type": "string"}, "description": "The new name of each field. See docs/streams-fields.md."}
+        rename: {"type": "object", "additionalProperties": {"type": "string"}, "description": "The new name of each field. See docs/guides/map-fields.md."}
         "drop": {"type": "array", "items": {"type": "string"}, "description": "Fields of the messages."}
         flatten: {"type": "array", "items": {"type": "string"}, "description": "Fields of the messages."}
         create-tables: {"type": "boolean"}
@@ -2533,7 +2533,7 @@ components:
         "key": {"type": "array", "items": {"type": "string"}, "description": "A worker sends the new key for the kind key-changed."}
     PipelineReport:
       "type": "object"
-      description: "What a worker has seen; docs/streams-api.md explains the protocol."
+      description: "What a worker has seen; docs/reference/pipeline-api.md explains the protocol."
       additionalProperties: true
       required: ["task", "fence"]
       properties:
@@ -2819,7 +2819,7 @@ components:
         "next": {"type": "integer", "format": "int64", "nullable": true, "description": "It is null on the last page."}
     SourcesRequest:
       "type": "object"
-      description: "A position in an exchange of docs/unneeded-files.md."
+      description: "A position in an exchange of docs/reference/unneeded-files.md."
       additionalProperties: true
       required: ["fence", "from"]
       properties:
@@ -2839,7 +2839,7 @@ components:
         condition: {"$ref": "#/components/schemas/GrantCondition"}
     StorageProfile:
       "type": "object"
-      description: "How tarn reaches a store; docs/storage.md explains the fields. In a hand-written update, null removes a field."
+      description: "How tarn reaches a store; docs/operations/storage.md explains the fields. In a hand-written update, null removes a field."
       additionalProperties: true
       properties:
         credentials: {"type": "string", "x-extensible-enum": ["none", "static", "sts", "sas", "downscope"], "description": "It says which credentials the clients get. Known values are none, static, sts, sas, downscope."}
@@ -2926,7 +2926,7 @@ components:
       properties:
         "id": {"type": "integer", "format": "int64"}
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -3226,12 +3226,12 @@ components:
         secret: {"type": "string", "description": "A secret that tarn has made is shown only here."}
     "Work":
       "type": "object"
-      description: "What a task does, and which worker may do it; docs/workers.md explains the fields."
+      description: "What a task does, and which worker may do it; docs/guides/custom-worker.md explains the fields."
       additionalProperties: true
       required: ["kind"]
       properties:
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/jobs.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -3251,7 +3251,7 @@ components:
         labels: {"type": "object", "additionalProperties": {"type": "string"}}
         capacity: {"$ref": "#/components/schemas/Resources"}
         lease-ms: {"type": "integer", "format": "int64"}
-        topology: {"description": "It describes the GPUs and their links; see docs/gpus.md."}
+        topology: {"description": "It describes the GPUs and their links; see docs/guides/gpus.md."}
         session: {"type": "integer", "format": "int64"}
         lease-until-ms: {"type": "integer", "format": "int64"}
         running: {"type": "integer", "format": "int64"}
@@ -3280,4 +3280,4 @@ components:
         labels: {"type": "object", "additionalProperties": {"type": "string"}}
         capacity: {"$ref": "#/components/schemas/Resources"}
         lease-ms: {"type": "integer", "format": "int64"}
-        topology: {"description": "It describes the GPUs and their links; see docs/gpus.md."}
+        topology: {"description": "It describes the GPUs and their links; see docs/guides/gpus.md."}

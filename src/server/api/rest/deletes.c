@@ -77,7 +77,7 @@ static status check_deletes(struct own_files *files, const struct screened *adde
         return FAIL(&files->call->diag, ILLEGAL_ARGUMENT,
                     "Cannot commit: deleted rows would come back, because a deletion vector is "
                     "lost. Use another engine, or run `tarn table compact TABLE -p "
-                    "rewrite-all=true` first (docs/catalog.md). The data file is %.*s",
+                    "rewrite-all=true` first (docs/reference/iceberg.md). The data file is %.*s",
                     STR_ARG(name_of(file)));
     if (is_ok(result) && added->checks_specs)
         result = delete_check_specs(reader, added->parent, added->child, arena, diag, &file);
@@ -87,7 +87,7 @@ static status check_deletes(struct own_files *files, const struct screened *adde
                     "partition spec than their data file, so only some readers would apply them. "
                     "Use another engine, or run `tarn table compact TABLE -p rewrite-all=true "
                     "-p output-spec-id=%d` and `tarn table rewrite-manifests TABLE` first "
-                    "(docs/catalog.md). The data file is %.*s",
+                    "(docs/reference/iceberg.md). The data file is %.*s",
                     added->spec_id, STR_ARG(name_of(file)));
     return is_ok(result) ? OK : judge_unchecked(files, added, result, diag);
 }

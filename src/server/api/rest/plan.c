@@ -6,7 +6,7 @@
  * only those inside the warehouse are read.
  *
  * Two things are kept in the cache: whole answers, since an answer depends only on the request and
- * the table's version, and manifests, which are written once (docs/decisions/0010).
+ * the table's version, and manifests, which are written once (docs/internals/decisions/0010).
  */
 #include "server/api/rest/call.h"
 #include "server/background/damage.h"

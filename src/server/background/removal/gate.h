@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * gate.h - the only way in which a node deletes a file of a warehouse (docs/deletion.md).
+ * gate.h - the only way in which a node deletes a file of a warehouse (docs/concepts/deletion.md).
  *
  * A deleter names files. The gate deletes one only if this cluster owns the warehouse, if the file
  * lies in the table's own folders, and if no other table or partition needs it. Purges, expiries

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * handover.h - lets a worker read the manifests of a large table (docs/unneeded-files.md).
+ * handover.h - lets a worker read the manifests of a large table
+ * (docs/reference/unneeded-files.md).
  *
  * The leader notes the manifest lists that the tables in one place have now: the sources. A worker
  * reports files that these do not need. The leader's own `struct referenced_files` passes over the

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * webhook_sender.h - sends the change feed (docs/events.md) to webhooks, message by message, as
- * HTTP requests in the form of https://www.standardwebhooks.com.
+ * webhook_sender.h - sends the change feed (docs/guides/change-feed.md) to webhooks, message by
+ * message, as HTTP requests in the form of https://www.standardwebhooks.com.
  *
  * Each message arrives at least once, in the order of the log. After a crash or a failover the last
  * ones may arrive again, with the same webhook-id.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * delta.h - tables that have a Delta log beside their Iceberg metadata (docs/delta.md).
+ * delta.h - tables that have a Delta log beside their Iceberg metadata (docs/reference/delta.md).
  *
  * One log entry commits both: the table's new version, and the name of a staged Delta commit that
  * says the same. Evaluation must not read files. So it only notes a step for each table that needs

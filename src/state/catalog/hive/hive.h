@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * hive.h - what the Hive Metastore's API adds to the catalog (docs/hive.md): Hive tables with their
- * partitions, commits that name a finished metadata file, and locks.
+ * hive.h - what the Hive Metastore's API adds to the catalog (docs/reference/hive.md): Hive tables
+ * with their partitions, commits that name a finished metadata file, and locks.
  *
  * Such a request is one of Iceberg's with a struct catalog_hive beside it. Its body says in
  * Iceberg's words what it does, so grants, audit and events need no rules of their own. The caller

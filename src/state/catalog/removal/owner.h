@@ -3,7 +3,7 @@
 /*
  * owner.h - whether this cluster owns a warehouse, and which of its tables another catalog may
  * still use. A cluster that is not the owner deletes nothing, runs no maintenance and writes no
- * Delta log (docs/deletion.md).
+ * Delta log (docs/concepts/deletion.md).
  *
  * The owner proves itself by a marker file in the warehouse, which it renews again and again. The
  * state has the counter and the random token of the newest renewal, so an older copy of the state

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * mapping.c - chooses the mode of Delta's column mapping (docs/delta-columns.md).
+ * mapping.c - chooses the mode of Delta's column mapping (docs/reference/delta-columns.md).
  *
  * Iceberg's writers store a column's present name and its id. So a rename needs column mapping, and
  * their later files need the mode `id`. That mode needs field ids in every file.
@@ -50,9 +50,10 @@ status delta__choose_mapping(struct delta_job *job, bool is_mapped)
     bool has_history = job->request->from == DELTA_BY_CATALOG && job->request->snapshot != NULL;
     if (!job->has_mapping && job->name_defect.size > 0 && (job->keeps_files || has_history)) {
         if (!may_change_unasked(job))
-            return FAIL(job->diag, ILLEGAL_ARGUMENT,
-                        "%.*s. Read docs/delta-columns.md, and turn column mapping on: " SET_MODE,
-                        STR_ARG(job->name_defect));
+            return FAIL(
+                job->diag, ILLEGAL_ARGUMENT,
+                "%.*s. Read docs/reference/delta-columns.md, and turn column mapping on: " SET_MODE,
+                STR_ARG(job->name_defect));
         job->has_mapping = true;
     }
     if (is_mapped || !job->has_mapping)
@@ -118,7 +119,7 @@ status delta__settle_mapping(struct delta_job *job)
         if (!is_asked && !may_change_unasked(job))
             return FAIL(job->diag, ILLEGAL_ARGUMENT,
                         "a new file has logical column names, so Delta's readers would show NULL. "
-                        "Read docs/delta-columns.md, and run: " SET_MODE);
+                        "Read docs/reference/delta-columns.md, and run: " SET_MODE);
         TRY(switch_to_ids(job));
     }
     if (job->new_files.have_other_names)

@@ -15,7 +15,7 @@ enum { WARNED_OF_FLAT_EVENTS = 1, WARNED_OF_ROUTES = 2, WARNED_OF_TOPICS = 4 };
 /* These stand for reused names, by the id of the last schema with the old meaning. */
 enum { WARNED_OF_FIRST_REUSE = 1 << 8, REUSE_BITS = 24 };
 
-#define ADVICE ". See \"Setups that you must check\" in docs/streams-changes.md"
+#define ADVICE ". See \"Setups that you must check\" in docs/reference/cdc.md"
 static const char flat_events[] =
     "the rows come from Debezium's ExtractNewRecordState, with which a missed delete or a lost row "
     "cannot be noticed" ADVICE;

@@ -13,6 +13,7 @@ struct preview_options {
     struct str warehouse; /* empty: the server's default */
     const char *scratch;  /* as for scratch_open */
 };
-/* Writes one object, which docs/streams.md describes. A failure leaves `w` unfinished. */
+/* Writes one object, which docs/reference/pipelines.md describes. A failure leaves `w`
+ * unfinished. */
 status preview_pipeline(const struct preview_options *options, struct diag *diag,
                         struct json_writer *w);
