@@ -6,12 +6,15 @@ import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-PROGRAMS = {"sh", "python"}
-DATA = {"text", "json", "yaml", "ini", "properties"}
+PROGRAMS = {"sh", "python", "sql"}
+DATA = {"text", "json", "yaml", "ini", "properties", "xml", "markdown"}
 FENCE = re.compile(r" *```(\w*)")
 MARK = re.compile(r" *<!-- (?:not run: (?P<reason>.+)|test: (?:save as (?P<file>\S+)"
+                  r"|in (?P<engine>spark|duckdb)(?P<refused>, and it fails)?"
+                  r"|(?P<varies>numbers vary)"
                   r"|the last command (?:ends with (?P<status>\d+)|(?P<endless>needs Ctrl-C))))"
                   r" -->")
+GIVEN = re.compile(r" *<!-- test: given (.+) -->")
 LOOKS_LIKE_A_COMMAND = re.compile(r" *(\$ )?((build/)?tarn|curl|etcdctl|\./dev) ")
 
 
@@ -33,6 +36,10 @@ class Block:
     file: str | None = None
     status: int = 0
     endless: bool = False
+    engine: str | None = None  # in which its SQL runs
+    numbers_vary: bool = False
+    is_given: bool = False  # a mark that calls a function of given/, and that readers do not see
+    output_of: "Block | None" = None
 
     @property
     def runs(self) -> bool:
@@ -40,38 +47,48 @@ class Block:
         return self.language in PROGRAMS and not self.reason and not self.file
 
 
-def _opened(line: int, language: str, above: str) -> Block:
-    mark = MARK.fullmatch(above)
-    if not mark:
-        return Block(line, language)
-    return Block(line, language, "", mark["reason"], mark["file"], int(mark["status"] or 0),
-                 bool(mark["endless"]))
+def _opened(page: str, line: int, language: str, above: str) -> Block:
+    block = Block(line + 1, language)
+    if mark := MARK.fullmatch(above):
+        block = Block(line + 1, language, "", mark["reason"], mark["file"],
+                      int(mark["status"] or bool(mark["refused"])), bool(mark["endless"]),
+                      mark["engine"], bool(mark["varies"]))
+    if language not in PROGRAMS | DATA and not block.reason:
+        raise PageError(page, line, "name the block's language, one of "
+                        + ", ".join(sorted(PROGRAMS | DATA)))
+    if block.runs and (language == "sql") != bool(block.engine):
+        raise PageError(page, line, "SQL, and only SQL, needs the mark of its engine")
+    return block
 
 
 def blocks(page: str, text: str) -> list[Block]:
     """All blocks. Refuses each way in which a command could be left out without a reason."""
     found: list[Block] = []
-    block, above = None, ""
+    block, just_ended, above = None, None, ""
     for number, line in enumerate(text.splitlines(), 1):
         fence = FENCE.fullmatch(line)
         if block and fence:
-            block = None
+            block, just_ended = None, block
         elif block:
-            if block.language in DATA and LOOKS_LIKE_A_COMMAND.match(line):
+            if (block.language in DATA and not block.output_of
+                    and LOOKS_LIKE_A_COMMAND.match(line)):
                 raise PageError(page, number, f"a command in a block of {block.language}")
             block.text += line + "\n"
         elif fence:
-            block = _opened(number + 1, fence[1], above)
-            if block.language not in PROGRAMS | DATA and not block.reason:
-                raise PageError(page, number, "name the block's language, one of "
-                                + ", ".join(sorted(PROGRAMS | DATA)))
+            block = _opened(page, number, fence[1], above)
+            if just_ended and just_ended.runs and block.language in DATA and not block.file:
+                block.output_of = just_ended
             found.append(block)
         elif MARK.fullmatch(above):
             raise PageError(page, number - 1, "a mark must stand directly above its block")
+        elif given := GIVEN.fullmatch(line):
+            found.append(Block(number, "sh", f"given_{given[1]}\n", is_given=True))
         elif re.match(r" *<!-- *(not run|test)\b", line) and not MARK.fullmatch(line):
             raise PageError(page, number, "an unknown mark: see test/docs/README.md")
         elif line.startswith("    ") and not above.strip():
             raise PageError(page, number, "an indented block: fence it, and name its language")
+        elif line.strip() and not MARK.fullmatch(line):
+            just_ended = None
         above = line
     if block:
         raise PageError(page, block.line, "the block has no end")
@@ -87,8 +104,9 @@ def _is_whole(command: str) -> bool:
 
 def commands(page: str, block: Block) -> Iterator[tuple[int, str]]:
     """Yields (line, text) for each command of a block, as a shell would take them when typed."""
-    if block.language == "python":
-        yield block.line, f"python - <<'END_OF_BLOCK'\n{block.text}END_OF_BLOCK\n"
+    if block.language != "sh":
+        program = f"docs_sql {block.engine}" if block.engine else "python -"
+        yield block.line, f"{program} <<'END_OF_BLOCK'\n{block.text}END_OF_BLOCK\n"
         return
     first, command = block.line, ""
     for number, line in enumerate(block.text.splitlines(keepends=True), block.line):

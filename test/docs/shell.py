@@ -7,6 +7,7 @@ The shell is the first process of its namespace, so everything that it starts en
 
 import fcntl
 import os
+import re
 import shlex
 import socket
 import struct
@@ -16,13 +17,15 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from outputs import first_missing
 from pages import PageError, blocks, commands
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--pid",
            "--mount-proc", "--kill-child"]
-PATIENCE_S = 150.0
+PATIENCE_S = 400.0
+BLOCK_BEGINS = "== the block at line "
 SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 
 
@@ -32,10 +35,12 @@ def why_not() -> str:
     return "" if tried.returncode == 0 else tried.stderr.strip() or "unshare fails"
 
 
-def _script(page: str, text: str, given: str) -> Iterator[str]:
-    yield f". {shlex.quote(str(HERE / 'steps.sh'))}\n. {shlex.quote(str(HERE / 'given.sh'))}\n"
-    yield f"docs_at 1 'what the page takes as given'\n{given}\ndocs_ended $?\n"
+def _script(page: str, text: str) -> Iterator[str]:
+    for path in (HERE / "steps.sh", *sorted((HERE / "given").glob("*.sh"))):
+        yield f". {shlex.quote(str(path))}\n"
     for block in blocks(page, text):
+        if block.runs:
+            yield f"printf '\\n{BLOCK_BEGINS}{block.line}\\n'\n"
         if block.file:
             yield f"printf %s {shlex.quote(block.text)} >{shlex.quote(block.file)}\n"
         steps = list(commands(page, block)) if block.runs else []
@@ -56,22 +61,38 @@ def _furnish(folder: Path, tarn: str) -> dict[str, str]:
     (folder / "clone" / "build").mkdir(parents=True)
     (folder / "clone" / "build" / "tarn").symlink_to(Path(tarn).resolve())
     (folder / "clone" / ".venv").symlink_to(sys.prefix)
-    for name in ("demo", "deploy"):
+    for name in ("contrib", "demo", "deploy"):
         (folder / "clone" / name).symlink_to(ROOT / name)
     # Without this, curl ends with 0 whatever the server has answered.
     (folder / ".curlrc").write_text("fail\nshow-error\n")
-    path = [folder / "clone" / "build", Path(sys.executable).parent, os.environ["PATH"]]
+    path = [folder / "clone" / "build", HERE / "bin", Path(sys.executable).parent,
+            os.environ["PATH"]]
     kept = {name: value for name, value in os.environ.items()
             if name in ("JAVA_HOME", "LD_LIBRARY_PATH", "TARN_DUCKDB", "TARN_KAFKA_JARS")}
     return {**kept, "PATH": ":".join(map(str, path)), "HOME": str(folder), "TMPDIR": str(folder),
-            "LANG": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1", "DOCS_DEMO": str(ROOT / "demo")}
+            "LANG": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1", "DOCS_ROOT": str(ROOT),
+            "TZ": "UTC", "AWS_EC2_METADATA_DISABLED": "true",
+            "TARN_ELECTION_TIMEOUT": "2s"}  # as STEADY_LEADER in support/node.py
 
 
-def run(page: str, text: str, tarn: str, given: str = "", patience_s: float = PATIENCE_S) -> str:
+def check_outputs(page: str, text: str, printed: str) -> None:
+    """Raises PageError for the first line of output that the page shows, but nothing printed."""
+    parts = re.split(rf"(?m)^{BLOCK_BEGINS}(\d+)$", printed)
+    by_line = dict(zip(map(int, parts[1::2]), parts[2::2]))
+    for block in blocks(page, text):
+        if not block.output_of:
+            continue
+        actual = by_line[block.output_of.line]
+        if (index := first_missing(block.text, actual, block.numbers_vary)) is not None:
+            raise PageError(page, block.line + index,
+                            f"this line was not printed. The output was:{actual[:6000]}")
+
+
+def run(page: str, text: str, tarn: str, patience_s: float = PATIENCE_S) -> str:
     """Returns what the commands have printed, or raises PageError for the first that fails."""
     with tempfile.TemporaryDirectory(prefix="tarn-docs.") as name:
         folder = Path(name)
-        (folder / "script").write_text("".join(_script(page, text, given)))
+        (folder / "script").write_text("".join(_script(page, text)))
         with open(folder / "output", "wb") as output:
             try:
                 status = subprocess.run(

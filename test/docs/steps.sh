@@ -18,6 +18,11 @@ docs_ended() {
     if [ -n "$!" ]; then : "${docs_started[$!]:=$docs_line}"; fi
 }
 
+# ENGINE: runs the SQL of standard input.
+docs_sql() {
+    python "$DOCS_ROOT/test/docs/sql_session.py" ask "$1"
+}
+
 # STATUS COMMAND: it must end with that status.
 docs_refused() {
     local status=0

@@ -16,37 +16,20 @@ import shell
 from pages import PageError, blocks, mentions
 
 TARN = os.environ.get("TARN", str(runner.ROOT / "build" / "tarn"))
-GENERATED = {"docs/cli.md"}  # `tarn help --markdown` prints it, and the suite cli compares
-# What a page says that it needs, as functions of given.sh. Other pages begin with nothing.
-GIVEN = {
-    "README.md": "given_node",
-    "docs/access.md": "given_shop",
-    "docs/audit.md": "given_node && tarn auth init --data ./tarn-data",
-    "docs/catalog.md": "given_node",
-    "docs/coordination.md": "given_node",
-    "docs/cost.md": "given_shop",
-    "docs/management-api.md": "given_node",
-    "docs/diagnosis.md": "given_node",
-    "docs/etcd-operations.md": "given_node --node-name n1 --peers n1=127.0.0.1:8183",
-    "docs/etcd-users.md": "given_node",
-    "docs/events.md": "given_node",
-    "docs/fences.md": "given_shop",
-    "docs/from-etcd.md": "given_etcd",
-    "docs/identity.md": "given_node",
-    "docs/import.md": "given_catalogs",
-    "docs/jobs.md": "given_shop",
-    "docs/load.md": "given_node",
-    "docs/providers.md": "given_shop && tarn auth init --data ./tarn-data",
-    "docs/streams.md": "given_node && given_kafka",
-    "docs/versions.md": "given_node",
-    "docs/workers.md": "given_node",
-}
+# `tarn help --markdown` prints the first, and decisions show no commands for readers to type.
+NOT_TRIED = ("docs/reference/cli.md", "docs/internals/decisions/")
+KAFKA = Path(os.environ.get("TARN_KAFKA_JARS", runner.ROOT / "build" / "kafka"))
+# The words by which a page shows that it needs a program, the program's file, and its need.
+PROGRAMS = [("etcdctl ", Path(shutil.which("etcdctl") or "/none"), "etcd"),
+            ("given_kafka", KAFKA / "fetched.xml", "kafka"),
+            ("given_s3", runner.ROOT / "build/minio/bin/minio", "production"),
+            ("spark-sql", runner.ROOT / ".cache/engines/spark_delta", "spark")]
 
 
 def read_pages():
-    paths = [runner.ROOT / "README.md", *sorted((runner.ROOT / "docs").glob("*.md"))]
+    paths = [runner.ROOT / "README.md", *sorted((runner.ROOT / "docs").rglob("*.md"))]
     texts = {str(path.relative_to(runner.ROOT)): path.read_text() for path in paths}
-    return {page: text for page, text in texts.items() if page not in GENERATED}
+    return {page: text for page, text in texts.items() if not page.startswith(NOT_TRIED)}
 
 
 @functools.cache
@@ -75,22 +58,22 @@ def need_namespaces():
 
 
 def need_programs(page, text):
-    given = GIVEN.get(page, "")
     typed = "".join(block.text for block in blocks(page, text) if block.runs)
-    if "etcdctl " in typed and not shutil.which("etcdctl"):
-        raise runner.Skip("etcdctl is not installed")
-    jars = Path(os.environ.get("TARN_KAFKA_JARS", runner.ROOT / "build" / "kafka"))
-    if "given_kafka" in given and not (jars / "fetched.xml").exists():
-        raise runner.Skip("Kafka is not installed: ./dev setup kafka")
+    for words, path, need in PROGRAMS:
+        if words in typed and not path.exists():
+            raise runner.Skip(f"a program is not installed: ./dev setup {need}")
 
 
-def try_page(page, text):
+def try_page(page, text, shows=False):
     try:
         check_words(page, text)
         if any(block.runs for block in blocks(page, text)):
             need_namespaces()
             need_programs(page, text)
-            shell.run(page, text, TARN, GIVEN.get(page, ""))
+            printed = shell.run(page, text, TARN)
+            if shows:
+                print(printed)
+            shell.check_outputs(page, text, printed)
     except PageError as error:
         raise runner.Failure(error) from None
     return "\n".join(f"line {block.line} is not run: {block.reason}"
@@ -121,6 +104,11 @@ MISTAKES = {
     "a command as text": ("```text\ntarn version\n```\n", "2: a command in a block of text"),
     "an indented block": ("Type:\n\n    ls\n", "3: an indented block"),
     "no reason": (sh("true", "not run:"), "1: an unknown mark"),
+    "another output": (sh("echo 3 rows") + "```text\n4 rows\n```\n", "6: this line was not"),
+    "another order": (sh("seq 2") + "```text\n2\n1\n```\n", "7: this line was not"),
+    "an earlier block's output": (sh("echo a") + sh("true") + "```text\na\n```\n", "10: this"),
+    "SQL without an engine": ("```sql\nSELECT 1;\n```\n", "1: SQL, and only SQL"),
+    "wrong SQL": ("<!-- test: in duckdb -->\n```sql\nSELECT 1; SELECT x;\n```\n", "3: ended"),
     "a stray mark": ("<!-- not run: why -->\n\n", "1: a mark must stand"),
 }
 
@@ -138,13 +126,18 @@ def mistakes_are_found():
 
 def index_has_every_page():
     index = (runner.ROOT / "docs" / "README.md").read_text()
-    pages = {path.name for path in (runner.ROOT / "docs").glob("*.md")} - {"README.md"}
+    pages = {str(path.relative_to(runner.ROOT / "docs"))
+             for path in (runner.ROOT / "docs").glob("*/*.md")}
     missing = sorted(page for page in pages if f"]({page})" not in index)
     assert not missing, f"docs/README.md lacks {missing}"
 
 
 if __name__ == "__main__":
-    tests = {page: functools.partial(try_page, page, text) for page, text in read_pages().items()}
+    parser = runner.parser(__doc__, jobs=3)
+    parser.add_argument("--show", action="store_true", help="print the output of every block")
+    options = parser.parse_args()
+    tests = {page: functools.partial(try_page, page, text, options.show)
+             for page, text in read_pages().items()}
     tests["mistakes in a page are found"] = mistakes_are_found
     tests["the index has every page"] = index_has_every_page
-    sys.exit(runner.main(tests, runner.parser(__doc__, jobs=3).parse_args()))
+    sys.exit(runner.main(tests, options))

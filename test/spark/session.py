@@ -43,11 +43,18 @@ def _hadoop_on_s3(lake):
                           "org.apache.hadoop.fs.s3a.SimpleAWSCredentialsProvider"}
 
 
-def _stand_in(jars, folder):
+def _stand_in(others, folder):
     subprocess.run(["javac", "-proc:none", "-d", f"{folder}/connector", "-cp",
-                    ":".join([f"{ENGINES}/spark/python/pyspark/jars/*", *jars]),
+                    ":".join([f"{ENGINES}/spark/python/pyspark/jars/*", *others]),
                     pathlib.Path(__file__).with_name("UCSingleCatalog.java")], check=True)
     return f"{folder}/connector"
+
+
+def jars(folder):
+    """The class path of Iceberg, Delta, S3 and Unity Catalog's connector."""
+    found = [each for name in ("spark/jars", "spark_s3a", "spark_delta")
+             for each in glob.glob(f"{ENGINES}/{name}/*")]
+    return [os.environ.get("TARN_UNITY_CONNECTOR") or _stand_in(found, folder), *found]
 
 
 @functools.cache
@@ -60,10 +67,7 @@ def _started(lake):
     os.environ.update(SPARK_HOME=f"{ENGINES}/spark/python/pyspark", SPARK_LOCAL_IP="127.0.0.1",
                       SPARK_CONF_DIR=folder)
     from pyspark.sql import SparkSession
-    jars = [each for name in ("spark/jars", "spark_s3a", "spark_delta")
-            for each in glob.glob(f"{ENGINES}/{name}/*")]
-    jars.insert(0, os.environ.get("TARN_UNITY_CONNECTOR") or _stand_in(jars, folder))
-    settings = {**QUICK, **FORMATS, "spark.driver.extraClassPath": ":".join(jars),
+    settings = {**QUICK, **FORMATS, "spark.driver.extraClassPath": ":".join(jars(folder)),
                 "spark.local.dir": folder, "spark.hadoop.hadoop.tmp.dir": folder,
                 "spark.hadoop.hive.exec.scratchdir": folder, "spark.sql.warehouse.dir": lake.root}
     if lake.world.is_production:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What pages take as given. Each page says in words what it needs; test_pages.py names the function.
+# What many pages take as given. A page says in words what it needs, and a mark names the function.
 
 # FOLDER PORT [FLAG...]: a node, with its admin port behind PORT.
 given_node_at() {
@@ -15,7 +15,7 @@ given_node_at() {
 }
 
 # [FLAG...]: the node of the quickstart.
-# shellcheck disable=SC2120 # test_pages.py gives flags
+# shellcheck disable=SC2120 # pages give flags
 given_node() {
     given_node_at ./tarn-data 8181 "$@"
 }
@@ -70,7 +70,7 @@ given_etcd() {
 
 # Kafka at localhost:9092, with messages in the topic clicks.
 given_kafka() {
-    PYTHONPATH=$DOCS_DEMO python - <<'PYTHON'
+    PYTHONPATH=$DOCS_ROOT/demo python - <<'PYTHON'
 import os
 from broker import Broker
 
@@ -79,4 +79,37 @@ broker.address = broker.listeners["PLAINTEXT"] = "127.0.0.1:9092"
 broker.start()
 broker.produce(broker.create_topic("clicks"), [f'{{"page": {page}}}' for page in range(100)])
 PYTHON
+}
+
+# COMMAND: waits until it succeeds. A reader needs no such step, because typing takes time.
+given_eventually() {
+    local tries=0
+    until eval "$*" >"$HOME/eventually.log" 2>&1; do
+        [ $((tries += 1)) -lt 400 ] || { cat "$HOME/eventually.log" && return 1; }
+        sleep 0.25
+    done
+}
+
+# MinIO at 127.0.0.1:9000 with the empty bucket my-bucket, and its keys in the environment.
+given_s3() {
+    export AWS_ACCESS_KEY_ID=my-key AWS_SECRET_ACCESS_KEY=my-secret-key AWS_REGION=us-east-1 \
+        AWS_ENDPOINT_URL=http://127.0.0.1:9000
+    mkdir -p "$HOME/minio/my-bucket"
+    # By default it asks its maker for updates, and opens a port for its console.
+    MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY \
+        MINIO_UPDATE=off MINIO_BROWSER=off MINIO_CALLHOME_ENABLE=off MINIO_CI_CD=1 \
+        MINIO_API_ODIRECT=off "$DOCS_ROOT/build/minio/bin/minio" server --quiet \
+        --address 127.0.0.1:9000 "$HOME/minio" >"$HOME/minio.log" 2>&1 &
+    given_eventually curl "$AWS_ENDPOINT_URL/minio/health/cluster"
+}
+
+# Three nodes n1 to n3, at the ports 8181, 8281 and 8381, with one warehouse in a folder.
+given_cluster() {
+    local n peers=n1=127.0.0.1:8183,n2=127.0.0.1:8283,n3=127.0.0.1:8383
+    for n in 1 2 3; do
+        tarn serve --data "./n$n" --node-name "n$n" --peers $peers --warehouse "lake=$PWD/lake" \
+            --listen "127.0.0.1:8${n}81" --admin "127.0.0.1:8${n}82" \
+            --peer-listen "127.0.0.1:8${n}83" 2>>"$HOME/nodes.log" &
+    done
+    for n in 1 2 3; do given_eventually curl "http://127.0.0.1:8${n}82/readyz"; done
 }

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the output that a page shows with what its commands have printed."""
+
+import re
+
+# What differs from run to run. Both sides lose it before they are compared.
+VARYING = [re.compile(pattern) for pattern in (
+    r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b",  # a UUID
+    r"\b\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d(:?\d\d)?| UTC)?",
+    r"\b\d\d:\d\d:\d\d(\.\d+)?Z?",
+    r"\b(?=[0-9a-f]*\d)[0-9a-f]{12,}\b",  # an id, a hash or a time in milliseconds
+    r"\b\d[\d,.]* ?(ns|us|µs|ms|s|min|m|h)\b( ago)?|\bjust now\b",
+    r"\b\d[\d,.]* ?([KMGT]i?B|B)\b")]
+NUMBER = re.compile(r"\d+([,.]\d+)*")
+RULE = re.compile(r"[-─━═]{2,}")  # its length follows the widest value
+OMITTED = re.compile(r"…|\.\.\.")
+
+
+def _plain(line: str, numbers_vary: bool) -> str:
+    for pattern in [*VARYING, *[NUMBER] * numbers_vary]:
+        line = pattern.sub("#", line)
+    return " ".join(RULE.sub("-", line).split())
+
+
+def _pattern(line: str, numbers_vary: bool) -> re.Pattern[str]:
+    return re.compile(".*".join(re.escape(_plain(part, numbers_vary))
+                                for part in OMITTED.split(line)))
+
+
+def first_missing(shown: str, printed: str, numbers_vary: bool = False) -> int | None:
+    """The index of the first shown line that was not printed after those above it.
+
+    A page may leave lines out, and `…` stands for any text within a line."""
+    lines = iter([_plain(line, numbers_vary) for line in printed.splitlines()])
+    for index, line in enumerate(shown.splitlines()):
+        if not OMITTED.sub("", line).strip():
+            continue
+        pattern = _pattern(line, numbers_vary)
+        if not any(pattern.fullmatch(each) for each in lines):
+            return index
+    return None
