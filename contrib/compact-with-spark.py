@@ -77,7 +77,7 @@ class Rewrite:
         """The table of the plan, with new keys of the storage."""
         table = self.spark.table(session)
         if table.uuid().toString() != self.uuid:
-            raise Stop("another table has got the name of this one", CONFLICT)
+            raise Stop("another table now has the name of this one", CONFLICT)
         return table
 
     def condition(self, table: Java, partition: list[Any]) -> Java:

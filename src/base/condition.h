@@ -11,7 +11,7 @@
 
 /* `tarn doctor` gives it too. */
 #define CERTIFICATE_ADVICE                                                                         \
-    "make a new one in its place: tarn cert node --force; no restart is needed"
+    "create a new one in its place: tarn cert node --force; no restart is needed"
 
 enum condition_kind {
 #define CONDITION(id, ...) CONDITION_##id,
@@ -39,7 +39,7 @@ struct condition_facts {
     enum condition_severity severity;
     enum condition_scope scope;
     unsigned settle_s;
-    const char *page; /* below docs/; NULL: conditions.md */
+    const char *page; /* its runbook, below docs/; never NULL */
     uint64_t causes;  /* a bit for each kind that can cause this one */
     const char *summary;
     const char *advice;

@@ -47,7 +47,7 @@ static status literal(struct snappy *snappy, uint8_t tag, struct diag *diag)
         size = read_le(&snappy->at, (uint32_t)size - 59);
     size++;
     if (size > snappy->size - snappy->written)
-        return damaged(diag, "it holds more than its header says");
+        return damaged(diag, "it contains more than its header says");
     struct str bytes = cursor_bytes(&snappy->at, size);
     if (snappy->at.failed)
         return damaged(diag, "it ends early");
@@ -72,7 +72,7 @@ static status copy(struct snappy *snappy, uint8_t tag, struct diag *diag)
     if (offset == 0 || offset > snappy->written)
         return damaged(diag, "a copy begins before the block");
     if (size > snappy->size - snappy->written)
-        return damaged(diag, "it holds more than its header says");
+        return damaged(diag, "it contains more than its header says");
     char *to = snappy->out + snappy->written;
     for (size_t i = 0; i < size; i++)
         to[i] = to[(ptrdiff_t)i - (ptrdiff_t)offset];
@@ -90,6 +90,6 @@ status snappy_unpack(struct str packed, char *out, size_t size, struct diag *dia
         TRY((tag & 3) == 0 ? literal(&snappy, tag, diag) : copy(&snappy, tag, diag));
     }
     if (snappy.written != size)
-        return damaged(diag, "it holds less than its header says");
+        return damaged(diag, "it contains less than its header says");
     return OK;
 }

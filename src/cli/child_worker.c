@@ -139,7 +139,7 @@ static bool reap(struct child_worker *worker)
     if (is_well)
         worker->not_before_ns = 0;
     else
-        LOG(worker->log, WARN, "worker.ended", "the worker has ended by itself",
+        LOG(worker->log, WARN, "worker.ended", "the worker has exited unexpectedly",
             U64("pid", (uint64_t)worker->pid), I64("status", how));
     worker->pid = 0;
     return true;

@@ -63,7 +63,7 @@ int reply_print_token(struct cli *cli, const struct reply *reply)
     struct str token = json_text(reply->json, "token");
     if (token.size == 0)
         return print_problem(cli, CLI_FAILURE, "the server's answer has no token", NULL,
-                             "check that --uri names a tarn server");
+                             "check that --uri points to a tarn server");
     if (cli->format == CLI_JSON) {
         print_json(cli, reply->body);
     } else {

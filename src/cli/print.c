@@ -311,7 +311,7 @@ bool print_confirm(struct cli *cli, const char *action, const char *name, int *o
     }
     fprintf(cli->err, "This will %s ", action);
     print_safe(cli->err, str_from(name));
-    fputs(". Type its name to go on: ", cli->err);
+    fputs(". Type its name to continue: ", cli->err);
     fflush(cli->err);
     bool answered = fgets(line, sizeof line, cli->in) != NULL;
     if (answered)

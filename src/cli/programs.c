@@ -109,7 +109,7 @@ status programs_copy(const char *folder, struct arena *arena, struct diag *diag)
         struct str path = arena_printf(arena, "%s/%s", folder, below[i]);
         TRY(need_path(path, diag));
         if (mkdir(path.data, MODE) != 0 && errno != EEXIST)
-            return FAIL(diag, IO, "could not make %s: %s", path.data, strerrordesc_np(errno));
+            return FAIL(diag, IO, "could not create %s: %s", path.data, strerrordesc_np(errno));
     }
     for (size_t i = 0; i < COUNTOF(files); i++)
         TRY(copy_file(arena_printf(arena, "%s/%s", from.data, files[i].name),

@@ -124,8 +124,8 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
         if (exit_code == CLI_OK)
             show_progress(cli, out->json);
         if (exit_code == CLI_UNAVAILABLE && is_own)
-            (void)fprintf(cli->err, "task %s goes on; `tarn job watch %s` shows its end\n", task,
-                          task);
+            (void)fprintf(cli->err, "task %s keeps running; `tarn job watch %s` shows its end\n",
+                          task, task);
         struct str state = exit_code == CLI_OK ? json_text(out->json, "state") : STR("done");
         if (str_is(state, "done") || str_is(state, "parked") || str_is(state, "cancelled"))
             break;

@@ -165,5 +165,5 @@ def test_numbers_that_are_no_times_remove_no_row(target):
         assert expired([[now], [old_ms // 1000]], **seconds)[1] == 1
         assert "to TIMESTAMP_MS" in expired([[old_ms]], **seconds)[0]
         assert "wrong unit" in expired([[now * 1000]], kind=pa.timestamp("us"))[0]
-        assert "holds a time" in expired([[20261229]], kind=pa.int32())[0]
+        assert "contains a time" in expired([[20261229]], kind=pa.int32())[0]
         assert "not seconds" in expired([[now]], **dict.fromkeys(seconds, "seconds"))[0]

@@ -243,7 +243,7 @@ def test_a_private_key_is_only_a_secret(target: Target) -> None:
     for field in ("ca-certificate", "client-certificate"):
         assert_error(manage(target, "POST", P, CLICKS | {"security": "tls", field: key,
                                                          "secrets": {"client-key": key}}),
-                     400, text="holds a private key")
+                     400, text="contains a private key")
 
 
 @alone

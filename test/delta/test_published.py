@@ -113,7 +113,7 @@ def test_changes_that_delta_would_misread_are_refused():
         table.update_schema().add_column("name", StringType()).commit()
     with refused("cannot move"):
         lake.commit("changes", {"action": "set-location", "location": table.location() + "2"})
-    with refused("would go on showing old rows"):
+    with refused("would keep showing old rows"):
         lake.call("POST", "/v1/lake/namespaces/ns/tables/changes/unregister")
     assert lake.agree("changes").to_pylist() == [{"id": 1, "more": None}]
 

@@ -57,7 +57,7 @@ def undrop_and_purge(lake, hive):
     file = door.put(part.sd.location, rows(1))
     lake.tarn("table", "drop", "ns.regretted", "--purge", "--yes")
     hive.create_table(door.table("tenant", location=folder, EXTERNAL="TRUE"))
-    with refused("Another table lies"):
+    with refused("Another table is stored"):
         lake.admin.tarn("undrop", "restore", *dropped(lake, "regretted"))
     with refused("is external"):
         lake.tarn("table", "drop", "ns.tenant", "--purge", "--yes")

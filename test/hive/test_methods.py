@@ -182,7 +182,7 @@ def test_truncation_of_partitions():
     folders = [hive.add_partition(door.partition("emptied", y)).sd.location for y in "12"]
     made = [door.put(each, rows(1)) for each in folders]
     hive.truncate_table("ns", "emptied", ["y=1"])
-    for location, why in ((folders[1], "shares its folder"), ("s3://far/y=3", "lies outside")):
+    for location, why in ((folders[1], "shares its folder"), ("s3://far/y=3", "is outside")):
         hive.add_partition(door.partition("emptied", "3", location=location))
         with refused(why):
             hive.truncate_table("ns", "emptied", ["y=3"])

@@ -66,7 +66,7 @@ def test_only_a_managed_table_loses_its_files():
     lake.create("neighbour", {})
     with refused("is taken"):
         hive.create_table(door.table("thief", location=lake.folder("neighbour")))
-    with refused("cannot lie"):
+    with refused("cannot be stored"):
         hive.create_table(door.table("far", location=os.path.dirname(lake.root)))
     with refused("ACID"):
         hive.create_table(door.table("acid", transactional="true"))

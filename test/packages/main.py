@@ -124,7 +124,7 @@ def check_warehouse(checks: Checks, place: Deb) -> None:
                           "lake=/srv/lake", user="tarn:tarn")
     before = subprocess.run(doctor, stdout=subprocess.PIPE, text=True)
     checks.that("deb: the doctor sees that the service cannot make a warehouse's folder",
-                before.returncode != 0 and "/srv/lake cannot be made" in before.stdout, before)
+                before.returncode != 0 and "/srv/lake cannot be created" in before.stdout, before)
     command = re.search("install -d .*", place.settings.read_text())
     assert command is not None
     said(place.inside(*command.group().split()))

@@ -141,7 +141,7 @@ def test_a_replay_takes_no_other_schema_of_that_version(group):
         for name in "other", "keyed":
             expect(here.rows(name, "id")[1:] == [second], here.rows(name))
             (left,) = here.rows(f"{name}_rejected")
-            expect("made anew" in left["reason"], left)
+            expect("recreated" in left["reason"], left)
             # Rejected tables of 0.4.0 hold this number for this schema, so it must not change.
             expect(json.loads(left["_kafka_headers"])[-1]
                    == {"key": "pulsar.schema-hash", "value": "9391238425258369162"}, left)

@@ -66,7 +66,7 @@ check "no CA" 3 "there is no file" "$TARN" cert node --ca "$folder/nowhere" --na
 check "doctor" 0 "PASS" \
     "$TARN" doctor --data "$folder/data" --listen 127.0.0.1:0 --admin 127.0.0.1:0
 # A folder cannot be made below a file, whoever asks.
-check "doctor finds a warehouse that cannot be made" 1 "$folder/file/lake cannot be made" \
+check "doctor finds a warehouse that cannot be made" 1 "$folder/file/lake cannot be created" \
     sh -c "touch '$folder/file' && '$TARN' doctor --data '$folder/data' --listen 127.0.0.1:0 \
     --admin 127.0.0.1:0 --warehouse 'lake=$folder/file/lake'"
 # engine_check FOLDER [VARIABLE=VALUE]: what the doctor in that folder says of the data engine.
@@ -212,7 +212,7 @@ check "job create, no time zone" 1 "no time zone" "$TARN" job create wrong x \
     --schedule "0 6 * * *" --time-zone ../passwd
 check "job create, no schedule" 1 "five fields" "$TARN" job create wrong x --schedule "0 3"
 check "job ls" 0 "T03:00:00" "$TARN" job ls
-check "job run" 0 "made task" "$TARN" job run nightly
+check "job run" 0 "created task" "$TARN" job run nightly
 task=$("$TARN" job run nightly --json | sed -n 's/.*"id": \([0-9]*\).*/\1/p')
 check "job watch" 0 '"state": "done"' "$TARN" job watch "$task"
 check "job tasks" 0 "expire-snapshots" "$TARN" job tasks nightly

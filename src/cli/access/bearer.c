@@ -180,7 +180,7 @@ const char *bearer_remedy(const struct cli *cli, const char *uri, struct str mes
                "--client-cert and --client-key";
     if (mentions(message, "certificate"))
         return "name a valid certificate with --client-cert and --client-key; `tarn cert client` "
-               "makes one";
+               "creates one";
     if (explicit_token(cli) != NULL)
         return "check --token or TARN_TOKEN; without them the token of `tarn login` is used";
     if (!destination_is_private(uri))

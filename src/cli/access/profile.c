@@ -133,7 +133,8 @@ status profiles_need(const struct profiles *profiles, const char *name, struct d
     if (near.best.data != NULL)
         (void)FAIL(diag, NOT_FOUND, "did you mean '%.*s'?", STR_ARG(near.best));
     else
-        (void)FAIL(diag, NOT_FOUND, "`tarn profile ls` lists the profiles; `tarn login` makes one");
+        (void)FAIL(diag, NOT_FOUND,
+                   "`tarn profile ls` lists the profiles; `tarn login` creates one");
     return failed;
 }
 

@@ -277,7 +277,7 @@ status provider_log_in(struct cli *cli, const struct json *issuer, struct profil
     profile->token_type = text_of(&provider, issuer, "token-type");
     profile->client_id = text_of(&provider, issuer, "client-id");
     if (url == NULL || profile->client_id == NULL) {
-        status failed = FAIL(diag, INVALID, "the server names no client id for this provider");
+        status failed = FAIL(diag, INVALID, "the server gives no client id for this provider");
         (void)FAIL(diag, INVALID, "add one to the server's --oidc, or use `tarn login --token`");
         return failed;
     }

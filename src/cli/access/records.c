@@ -21,7 +21,7 @@ static int fetch(struct records *records, uint64_t size, const struct json **out
     *out_page = json_get(reply.json, "records");
     if (!json_is(*out_page, JSON_ARRAY))
         return print_problem(records->client.cli, CLI_FAILURE, "the answer has no audit records",
-                             NULL, "check that --uri names a tarn server");
+                             NULL, "check that --uri points to a tarn server");
     records->first = json_u64_or(reply.json, "first", 0);
     records->last = json_u64_or(reply.json, "last", 0);
     return CLI_OK;

@@ -149,7 +149,7 @@ static int check_link(struct attempt *attempt, struct cli *cli, const struct jso
             cli->arena, "the records %" PRIu64 " to %" PRIu64 " were removed before their export",
             attempt->last + 1, sequence - 1);
         return print_problem(cli, CLI_FAILURE, "the table would have a gap", cause.data,
-                             "go on without them with --allow-gap; then export more often, or "
+                             "continue without them with --allow-gap; then export more often, or "
                              "raise --audit.keep");
     }
     if (sequence == attempt->last + 1 && str_is(json_text(record, "previous"), attempt->hash))

@@ -78,7 +78,7 @@ static status proof_of_folder(struct cli *cli, const char *data, struct diag *di
         (str_starts(str_from(out->token), STR(BOOTSTRAP)) ||
          str_starts(str_from(out->token), STR(RECOVERY))))
         return OK;
-    status failed = FAIL(diag, INVALID, "%s holds no token of tarn", path);
+    status failed = FAIL(diag, INVALID, "%s contains no token of tarn", path);
     (void)FAIL(diag, INVALID, "remove the file, and run this command again");
     return failed;
 }
@@ -116,10 +116,11 @@ static int send_init(struct cli *cli, const char *token, const char *name, struc
     jw_put_cstr(&w, "name", name);
     jw_put_bool(&w, "enabled", !args_has(cli->args, "later"));
     jw_end(&w);
-    return client_manage_as(cli, token, "POST", STR("/access/init"), buf_view(&body),
-                            "give the data folder of the node that --uri names: `tarn auth init "
-                            "--data DIR --uri URI`",
-                            out);
+    return client_manage_as(
+        cli, token, "POST", STR("/access/init"), buf_view(&body),
+        "give the data folder of the node that --uri points to: `tarn auth init "
+        "--data DIR --uri URI`",
+        out);
 }
 
 /* The token is printed already, so a profile that cannot be stored is no failure. */
@@ -160,7 +161,7 @@ int cli_auth_init(struct cli *cli)
     if (exit_code != CLI_OK)
         return exit_code;
     if (cli->dry_run)
-        return print_done(cli, "made the administrator", name);
+        return print_done(cli, "created the administrator", name);
     exit_code = reply_print_token(cli, &reply);
     if (exit_code == CLI_OK)
         keep_token(cli, reply.json);
@@ -182,7 +183,7 @@ int cli_auth_status(struct cli *cli)
     fprintf(cli->out, "access control is %s\n",
             json_bool_or(reply.json, "enabled", false) ? "on" : "off");
     if (!json_bool_or(reply.json, "initialized", false))
-        fputs("there is no administrator; `tarn auth init --data DIR` makes one\n", cli->out);
+        fputs("there is no administrator; `tarn auth init --data DIR` creates one\n", cli->out);
     return CLI_OK;
 }
 

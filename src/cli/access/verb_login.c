@@ -60,7 +60,7 @@ static int find_user(struct cli *cli, struct profile *profile)
 {
     const char *fix = profile->client_id != NULL
                           ? "check the issuer and the audience in the server's --oidc"
-                          : "check the token; `tarn token create USER` makes a new one";
+                          : "check the token; `tarn token create USER` creates a new one";
     struct reply reply;
     int exit_code =
         client_manage_as(cli, profile->token, "GET", STR("/access/whoami"), STR(""), fix, &reply);

@@ -161,14 +161,14 @@ int cli_cost_measure(struct cli *cli)
                                           "%" PRIu64 " warehouses could not be measured",
                                           json_u64_or(made, "failed-warehouses", 0))
                                  .data,
-                             NULL, "`tarn conditions` names the stores that fail");
+                             NULL, "`tarn conditions` lists the stores that fail");
     if (json_u64_or(made, "failed", 0) == 0)
         return CLI_OK;
     return print_problem(cli, CLI_PARTIAL,
                          arena_printf(cli->arena, "%" PRIu64 " tables could not be measured",
                                       json_u64_or(made, "failed", 0))
                              .data,
-                         NULL, "`tarn conditions` names them");
+                         NULL, "`tarn conditions` lists them");
 }
 
 /* --- prices --- */

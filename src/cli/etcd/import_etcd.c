@@ -356,5 +356,6 @@ int import_etcd(struct cli *cli)
     if (is_ok(result))
         return report(cli, &import);
     return print_status(cli, result, &diag,
-                        import.step.step > 0 ? "run the command again: it begins anew" : NULL);
+                        import.step.step > 0 ? "run the command again: it starts from the beginning"
+                                             : NULL);
 }

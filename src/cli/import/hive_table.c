@@ -209,7 +209,7 @@ static status take_own(struct hive_import *self, struct hive_value table, bool i
                     "it is an ACID table of Hive: copy its rows into an Iceberg table");
     if (hive_owns_files(table) && !is_inside) {
         table = with(self, with(self, table, "EXTERNAL", "TRUE"), "external.table.purge", NULL);
-        self->reason = STR("it is external here, since it lies outside the warehouse: a drop keeps "
+        self->reason = STR("it is external here, since it is outside the warehouse: a drop keeps "
                            "its files");
     }
     TRY(get_table(self, self->target, &there));
@@ -248,7 +248,7 @@ status hive_import_table(struct hive_import *self)
         return FAIL(self->diag, INVALID, "the Metastore does not say where its metadata file is");
     return is_inside ? take_iceberg(self, table)
                      : FAIL(self->diag, INVALID,
-                            "it lies outside the warehouse, at %.*s: create a warehouse there, and "
+                            "it is outside the warehouse, at %.*s: create a warehouse there, and "
                             "name it in `tarn warehouse update --hive-includes`",
                             STR_ARG(str_cut(self->location, 300)));
 }

@@ -77,7 +77,7 @@ static status look_for_table(struct tree *tree, const char *folder, struct diag 
         newest.reason = STR("it has Hudi's timeline and the metadata of another format: give `tarn "
                             "table register` the one that its writers use");
     if (tree->name.count + (tree->plan->prefix.size > 0 ? 1 : 0) < 2)
-        newest.reason = STR("it lies at the root and has no namespace: give one with --prefix");
+        newest.reason = STR("it is at the root and has no namespace: give one with --prefix");
     return import_add(tree->plan, newest.kind, &tree->name, location, newest.reason, diag);
 }
 
@@ -100,7 +100,7 @@ static status walk_entry(struct tree *tree, const char *folder, const char *name
     if (name[0] == '.' || name[0] == '_' || !is_folder(path.data))
         return OK;
     if (tree->name.count == DEPTH_MAX)
-        return FAIL(diag, INVALID, "%s lies deeper than %d folders", path.data, DEPTH_MAX);
+        return FAIL(diag, INVALID, "%s is nested deeper than %d folders", path.data, DEPTH_MAX);
     tree->name.levels[tree->name.count++] = level_of(arena, name);
     status result = walk(tree, path.data, diag);
     tree->name.count--;

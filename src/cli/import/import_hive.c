@@ -119,7 +119,7 @@ static status find_nested(struct import_plan *plan, struct id_set *known, struct
             is_nested |= id_set_find(known, hash128(top, is_iceberg ? ANY_AT : ICEBERG_AT)) != NULL;
         if (is_nested) {
             item->outcome = IMPORT_FAILED;
-            item->reason = STR("another new table lies in it or around it, and one of the two is "
+            item->reason = STR("another new table is in it or around it, and one of the two is "
                                "an Iceberg table: only one can be imported");
             continue;
         }

@@ -199,7 +199,7 @@ static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
         fputs(question != NULL ? "\nanswer with one of:\n" : "\n", file);
         propose_answers(cli, file, name, json_text(question, "kind"));
     } else if (str_is(json_text(pipeline, "state"), "paused")) {
-        fprintf(file, "%.*s is paused: `tarn pipeline resume %.*s%s` goes on\n", STR_ARG(name),
+        fprintf(file, "%.*s is paused: `tarn pipeline resume %.*s%s` resumes it\n", STR_ARG(name),
                 STR_ARG(name), pipeline__warehouse_flag(cli));
     }
 }

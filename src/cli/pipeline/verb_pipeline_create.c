@@ -111,9 +111,10 @@ static status take_namespace(struct draft *draft, struct str *topic)
         return OK;
     struct str namespace = str_slice(name, 0, (size_t)slash);
     if (draft->pulsar_namespace.size > 0 && !str_eq(namespace, draft->pulsar_namespace))
-        return FAIL(draft->diag, USAGE,
-                    "a pipeline reads one namespace of Pulsar, not %.*s and %.*s: make two",
-                    STR_ARG(draft->pulsar_namespace), STR_ARG(namespace));
+        return FAIL(
+            draft->diag, USAGE,
+            "a pipeline reads one namespace of Pulsar, not %.*s and %.*s: create two pipelines",
+            STR_ARG(draft->pulsar_namespace), STR_ARG(namespace));
     draft->pulsar_namespace = namespace;
     *topic = str_from_pos(name, (size_t)slash + 1);
     return OK;

@@ -82,8 +82,8 @@ static void warn_of_columns(struct versions *versions, const struct history_entr
 {
     int64_t now = json_i64_or(versions->history.metadata, "current-schema-id", 0);
     if (json_i64_or(to->snapshot, "schema-id", now) != now)
-        fputs("note: the table keeps its present columns, which differ from those of that "
-              "snapshot\n",
+        fputs("note: the table keeps its present columns, which differ from the columns "
+              "of that snapshot\n",
               versions->client.cli->err);
 }
 

@@ -25,8 +25,8 @@ int versions_open(struct cli *cli, struct versions *out)
     if (exit_code == CLI_OK && reply.status_code != 200)
         exit_code = verb_refused(&out->client, "GET", path, &reply, &out->name, "tables");
     if (exit_code == CLI_OK && !json_is(json_get(reply.json, "metadata"), JSON_OBJECT))
-        exit_code =
-            print_problem(cli, CLI_FAILURE, "the catalog's answer holds no metadata", NULL, NULL);
+        exit_code = print_problem(cli, CLI_FAILURE, "the catalog's answer contains no metadata",
+                                  NULL, NULL);
     if (exit_code == CLI_OK) {
         status read =
             table_history_read(json_get(reply.json, "metadata"), cli->arena, &diag, &out->history);
@@ -56,7 +56,7 @@ static int refuse_unknown(struct versions *versions, struct str text)
         cli, CLI_NOT_FOUND,
         versions->history.count == 0
             ? "the table has no snapshot yet"
-            : arena_printf(cli->arena, "'%.*s' names no snapshot of the table", STR_ARG(text)).data,
+            : arena_printf(cli->arena, "'%.*s' is not a snapshot of the table", STR_ARG(text)).data,
         NULL,
         near.best.data != NULL
             ? arena_printf(cli->arena, "did you mean '%.*s'?", STR_ARG(near.best)).data
@@ -118,7 +118,7 @@ int versions_find(struct versions *versions, const char *text, const struct hist
         return exit_code;
     return print_problem(versions->client.cli, CLI_NOT_FOUND,
                          arena_printf(versions->client.cli->arena,
-                                      "'%s' lies before the table's oldest snapshot", text)
+                                      "'%s' is before the table's oldest snapshot", text)
                              .data,
                          NULL, "`tarn table history` lists the snapshots that it has");
 }

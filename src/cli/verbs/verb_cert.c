@@ -145,7 +145,7 @@ static int print_made(struct cli *cli, const char *folder, const char *name, str
     const char *cert = path_in(cli, folder, name, ".crt");
     const char *key = path_in(cli, folder, name, ".key");
     if (cli->format != CLI_JSON) {
-        fprintf(cli->out, "made %s and %s, valid until %s\n", cert, key, end);
+        fprintf(cli->out, "created %s and %s, valid until %s\n", cert, key, end);
         return CLI_OK;
     }
     buf_init(&buf, cli->arena, SIZE_MAX);

@@ -106,7 +106,7 @@ static const struct engine engines[] = {
      "# rest-catalog-purge leaves DROP TABLE ... PURGE to tarn, which can undo it. Before Iceberg "
      "1.12,\n"
      "# Spark ignores that setting and deletes the files itself.\n"
-     "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@# TARN_TOKEN contains a token from `tarn token create USER`.\n"
      "@IF_TOKEN@# With an identity provider, set these of spark.sql.catalog.lake instead of "
      "token:\n"
      "@IF_TOKEN@#   credential=CLIENT-ID:SECRET oauth2-server-uri=TOKEN-ENDPOINT scope=SCOPE\n"
@@ -136,7 +136,8 @@ static const struct engine engines[] = {
      "iceberg.rest-catalog.uri=@URI@\n"
      "iceberg.rest-catalog.warehouse=@WAREHOUSE@\n"
      "iceberg.rest-catalog.nested-namespace-enabled=true\n"
-     "@IF_TOKEN@# TARN_TOKEN in Trino's environment holds a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@# TARN_TOKEN in Trino's environment contains a token from `tarn token create "
+     "USER`.\n"
      "@IF_TOKEN@iceberg.rest-catalog.security=OAUTH2\n"
      "@IF_TOKEN@iceberg.rest-catalog.oauth2.token=${ENV:TARN_TOKEN}\n"
      "@IF_TOKEN@# With an identity provider, instead of the token:\n"
@@ -202,7 +203,7 @@ static const struct engine engines[] = {
      JAVA_TLS("--")},
     {"spark-delta",
      "# Spark 4.1 with Delta; the tables are @WAREHOUSE@.NAMESPACE.TABLE\n"
-     "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`.\n"
+     "@IF_TOKEN@# TARN_TOKEN contains a token from `tarn token create USER`.\n"
      "spark-sql \\\n"
      "  --packages io.delta:delta-spark_4.1_2.13:4.4.1,"
      "io.unitycatalog:unitycatalog-spark_4.1_2.13:0.6.0@HADOOP_AWS@ \\\n"
@@ -267,9 +268,9 @@ static const struct engine engines[] = {
      "export ETCDCTL_ENDPOINTS='@URI@'\n"
      "export ETCDCTL_CACERT='@CA@'\n"
      "export ETCDCTL_CERT='@CERT@' ETCDCTL_KEY='@KEY@'\n"
-     "@IF_TOKEN@# TARN_TOKEN holds a token from `tarn token create USER`; replace YOUR-USER by "
+     "@IF_TOKEN@# TARN_TOKEN contains a token from `tarn token create USER`; replace YOUR-USER by "
      "USER.\n"
-     "@IF_TOKEN@# Or it holds an access token of an identity provider; then any name will do.\n"
+     "@IF_TOKEN@# Or it contains an access token of an identity provider; then any name will do.\n"
      "@IF_TOKEN@export ETCDCTL_USER=\"YOUR-USER:$TARN_TOKEN\"\n"
      "etcdctl endpoint status\n",
      ""},
@@ -436,9 +437,10 @@ int cli_connect(struct cli *cli)
     if (warehouse == NULL)
         warehouse = "lake";
     if (!is_plain(uri) || !is_plain(warehouse))
-        return print_problem(cli, CLI_USAGE, "the address or the warehouse cannot be pasted safely",
-                             "one of them is empty, or holds a blank, a quote, a backslash or a $",
-                             "check --uri and --warehouse");
+        return print_problem(
+            cli, CLI_USAGE, "the address or the warehouse cannot be pasted safely",
+            "one of them is empty, or contains a blank, a quote, a backslash or a $",
+            "check --uri and --warehouse");
     uri = arena_copy(cli->arena, print_redacted(cli, str_from(uri))).data;
     if (uri == NULL)
         return print_problem(cli, CLI_FAILURE, "memory is exhausted", NULL, NULL);
@@ -447,7 +449,7 @@ int cli_connect(struct cli *cli)
     if (str_starts(str_from(uri), STR("https://")) && !add_files(cli, values))
         return print_problem(
             cli, CLI_USAGE, "the path of a certificate or key cannot be pasted safely",
-            "it holds a quote, a backslash or a line break", "move the file to another folder");
+            "it contains a quote, a backslash or a line break", "move the file to another folder");
     for (size_t i = 0; i < COUNTOF(engines); i++) {
         if (strcmp(engines[i].name, cli->args->words[0]) != 0)
             continue;

@@ -268,7 +268,7 @@ static void check_certificate(struct doctor *doctor)
         check_expiry(doctor, "certificate", files.cert, expiry_s);
     else
         found(doctor, FAIL_, "certificate", SEEN("%s", diag_message(&diag, verified.code)),
-              "the other nodes would refuse this one: make a new one (tarn cert node)");
+              "the other nodes would refuse this one: create a new one (tarn cert node)");
 }
 
 static void check_secrets_key(struct doctor *doctor)
@@ -339,11 +339,11 @@ static void check_new_warehouse(struct doctor *doctor, const char *check, const 
 {
     struct str parent = existing_folder(doctor, location);
     if (access(parent.data, W_OK | X_OK) == 0)
-        found(doctor, PASS, check, SEEN("%s will be made at the first start", location), "");
+        found(doctor, PASS, check, SEEN("%s will be created at the first start", location), "");
     else
         found(doctor, FAIL_, check,
-              SEEN("%s cannot be made: %s: %s", location, parent.data, machine_errno_text()),
-              "make the folder, and give it to the user that runs tarn");
+              SEEN("%s cannot be created: %s: %s", location, parent.data, machine_errno_text()),
+              "create the folder, and give it to the user that runs tarn");
 }
 
 static void check_warehouse(struct doctor *doctor, const struct server_warehouse *warehouse)

@@ -171,8 +171,9 @@ static void say_kept(struct cli *cli, const struct json *answer, const struct bu
     else if (str_is(json_text(answer, "found"), "folder"))
         say(cli, STR("This is a folder. Ask about one of its files."));
     else
-        say(cli, STR("No deletion of the file waits. No Iceberg table and no Hive table names it, "
-                     "but it may belong to a Delta log or to another program."));
+        say(cli,
+            STR("No deletion of the file waits. No Iceberg table and no Hive table references it, "
+                "but it may belong to a Delta log or to another program."));
 }
 
 static void say_missing(struct cli *cli, const struct buf *entries)

@@ -250,7 +250,7 @@ int cli_job_run(struct cli *cli)
             print_json(cli, reply.body);
         return exit_code;
     }
-    return print_done(cli, "made task", number_text(cli, reply.json, "id").data);
+    return print_done(cli, "created task", number_text(cli, reply.json, "id").data);
 }
 
 int cli_job_pause(struct cli *cli)

@@ -157,7 +157,7 @@ int cli_table_orphans(struct cli *cli)
     }
     (void)fprintf(cli->out,
                   "%s %" PRIu64 " of %" PRIu64 " files, %" PRIu64 " bytes; %" PRIu64
-                  " are too young to be judged, or lie outside data/ and metadata/\n",
+                  " are too young to be judged, or are outside data/ and metadata/\n",
                   cli->dry_run      ? "would remove"
                   : has_removed_all ? "removed"
                                     : "found no use for",

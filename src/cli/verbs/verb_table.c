@@ -51,8 +51,8 @@ static int load(struct cli *cli, const char *query, struct client *client, struc
         exit_code = verb_refused(client, "GET", path, out, out_name, "tables");
     if (exit_code == CLI_OK && !json_is(json_get(out->json, "metadata"), JSON_OBJECT) &&
         json_get(out->json, "hive-table") == NULL)
-        exit_code =
-            print_problem(cli, CLI_FAILURE, "the catalog's answer holds no metadata", NULL, NULL);
+        exit_code = print_problem(cli, CLI_FAILURE, "the catalog's answer contains no metadata",
+                                  NULL, NULL);
     if (exit_code != CLI_OK)
         client_close(client);
     return exit_code;

@@ -136,7 +136,7 @@ static int read_file(struct cli *cli, const char *path, struct str *out)
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rb");
     if (file == NULL || bytes == NULL)
         return print_problem(cli, CLI_FAILURE, "could not read the storage profile", path,
-                             "--storage names a JSON file, or - for standard input");
+                             "--storage takes a JSON file, or - for standard input");
     size_t size = fread(bytes, 1, FILE_BYTES_MAX, file);
     bool failed = ferror(file) != 0 || size == FILE_BYTES_MAX;
     if (file != stdin)
@@ -401,10 +401,10 @@ int cli_undrop_restore(struct cli *cli)
 int cli_undrop_expire(struct cli *cli)
 {
     int exit_code = CLI_OK;
-    if (!print_confirm(cli, "remove for good, with the files of a purge,", cli->args->words[0],
+    if (!print_confirm(cli, "remove permanently, with the files of a purge,", cli->args->words[0],
                        &exit_code))
         return exit_code;
-    return send_target(cli, "/deleted-tabulars/expire", "removed for good");
+    return send_target(cli, "/deleted-tabulars/expire", "removed permanently");
 }
 
 /* --- protection --- */

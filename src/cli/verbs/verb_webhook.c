@@ -100,7 +100,7 @@ static int read_secret(struct cli *cli, const char *path, struct str *out)
         (void)fclose(file);
     if (!found)
         return print_problem(cli, CLI_FAILURE, "could not read the secret", path,
-                             "--secret-file names a file, or - for standard input");
+                             "--secret-file takes a file, or - for standard input");
     line[strcspn(line, "\r\n")] = '\0';
     *out = str_from(line);
     return CLI_OK;

@@ -75,7 +75,8 @@ status name_parse_object(struct arena *arena, struct str text, struct diag *diag
     TRY(name_parse(arena, text, diag, &name));
     if (name.count < 2) {
         status failed = bad_name(text, "the namespace is missing", diag);
-        (void)FAIL(diag, USAGE, "write NAMESPACE.NAME; quote a level that holds a dot: \"a.b\".c");
+        (void)FAIL(diag, USAGE,
+                   "write NAMESPACE.NAME; quote a level that contains a dot: \"a.b\".c");
         return failed;
     }
     *out = name;

@@ -15,7 +15,7 @@ static status find(struct foreign_files *all, struct str location, struct arena 
         return OK;
     if (files->allows != NULL)
         return files->allows(files, *out, arena, diag);
-    return FAIL(diag, ILLEGAL_ARGUMENT, "the file %.*s lies outside the table's folder",
+    return FAIL(diag, ILLEGAL_ARGUMENT, "the file %.*s is outside the table's folder",
                 STR_ARG(str_cut(location, 300)));
 }
 

@@ -172,8 +172,8 @@ static const char *cause_in(const char *text)
     if (has(text, "Invalid response size") ||
         (has(text, "Disconnected") &&
          (has(text, "APIVERSION_QUERY") || has(text, "SSL_HANDSHAKE"))))
-        return "it ends the connection at once: if it is up, check that the pipeline's security is "
-               "that of the listener";
+        return "it ends the connection at once: if it is up, check that the pipeline's security "
+               "matches the listener";
     if (has(text, "Disconnected") && has(text, "in state UP"))
         return "it has closed the connection; if it always does, it may need SASL";
     return NULL;
@@ -342,7 +342,7 @@ static status open_client(struct kafka *kafka, struct kafka_client *client, stru
     status result = configure(kafka, &setup, client == &kafka->reading);
     if (is_ok(result) &&
         (client->native = rd_kafka_new(RD_KAFKA_CONSUMER, setup.conf, why, sizeof(why))) == NULL)
-        result = FAIL(diag, INVALID, "could not make a client of Kafka: %s", why);
+        result = FAIL(diag, INVALID, "could not create a client of Kafka: %s", why);
     if (!is_ok(result)) {
         rd_kafka_conf_destroy(setup.conf);
         return result;
@@ -355,7 +355,7 @@ static status open_client(struct kafka *kafka, struct kafka_client *client, stru
                                   : NULL;
     if (error == NULL)
         return OK;
-    result = FAIL(diag, UNAVAILABLE, "could not make a client of Kafka: %s",
+    result = FAIL(diag, UNAVAILABLE, "could not create a client of Kafka: %s",
                   rd_kafka_error_string(error));
     rd_kafka_error_destroy(error);
     return result;

@@ -642,8 +642,8 @@ status tls_files_check(const struct tls_files *files, const char *name, struct d
     if (fits)
         return OK;
     return FAIL(diag, INVALID,
-                "cannot use %s: it is the certificate of node %s, and this node's name is %s; make "
-                "one with `tarn cert node --name %s`",
+                "cannot use %s: it is the certificate of node %s, and this node's name is %s; "
+                "create one with `tarn cert node --name %s`",
                 files->cert, other, name, name);
 }
 

@@ -159,7 +159,7 @@ static status begin(struct making *making, const char *common_name, uint64_t uni
     if (size == 0 || size > 64)
         return FAIL(diag, INVALID, "cannot use \"%s\" as a name: 1 to 64 bytes", common_name);
     if (days == 0 || days > 36500)
-        return FAIL(diag, INVALID, "cannot make a certificate for %u days: 1 to 36500",
+        return FAIL(diag, INVALID, "cannot create a certificate for %u days: 1 to 36500",
                     (unsigned)days);
     ERR_clear_error();
     making->key = EVP_EC_gen("P-256");
@@ -169,7 +169,7 @@ static status begin(struct making *making, const char *common_name, uint64_t uni
         !set_serial(making->certificate) || !set_subject(making->certificate, common_name) ||
         !set_times(making->certificate, unix_s, days) ||
         X509_set_pubkey(making->certificate, making->key) != 1)
-        return FAIL(diag, INTERNAL, "could not make a certificate: %s", why());
+        return FAIL(diag, INTERNAL, "could not create a certificate: %s", why());
     return OK;
 }
 
@@ -193,7 +193,7 @@ status tls_cert_make_ca(struct arena *arena, const char *common_name, uint64_t u
     if (!add_extension(&making, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
         !add_extension(&making, NID_key_usage, "critical,keyCertSign,cRLSign") ||
         !add_extension(&making, NID_subject_key_identifier, "hash")) {
-        result = FAIL(diag, INTERNAL, "could not make a certificate: %s", why());
+        result = FAIL(diag, INTERNAL, "could not create a certificate: %s", why());
         goto out;
     }
     TRY_OUT(result, sign_it(&making, diag));
@@ -293,7 +293,7 @@ static status make_leaf(struct making *making, const struct tls_pair *ca, const 
         !add_extension(making, NID_key_usage, "critical,digitalSignature") ||
         !add_extension(making, NID_ext_key_usage, usages) ||
         !add_extension(making, NID_subject_key_identifier, "hash"))
-        return FAIL(diag, INTERNAL, "could not make a certificate: %s", why());
+        return FAIL(diag, INTERNAL, "could not create a certificate: %s", why());
     return OK;
 }
 

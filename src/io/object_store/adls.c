@@ -206,7 +206,7 @@ static status set_address(struct adls_store *store, struct diag *diag)
     struct str rest = dot < 0 ? STR("") : str_from_pos(host, (size_t)dot);
     store->account = store->profile.account.size > 0 ? store->profile.account : name;
     if (store->account.size == 0)
-        return FAIL(diag, ILLEGAL_ARGUMENT, "the location %.*s names no account",
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the location %.*s has no account",
                     STR_ARG(store->root));
     if (str_starts(rest, STR(".dfs.")))
         rest = str_from_pos(rest, STR(".dfs").size);

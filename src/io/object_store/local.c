@@ -531,7 +531,7 @@ static status local_class_of(struct object_store *self, struct str location, str
                              struct diag *diag, struct str *out)
 {
     (void)self, (void)arena, (void)out;
-    return FAIL(diag, NOT_IMPLEMENTED, "%.*s has no storage class: it lies in a folder",
+    return FAIL(diag, NOT_IMPLEMENTED, "%.*s has no storage class: it is in a folder",
                 STR_ARG(location));
 }
 

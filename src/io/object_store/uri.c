@@ -32,7 +32,7 @@ status uri_root_parse(struct str root, struct diag *diag, struct uri_root *out)
         parts.bucket.size = (size_t)at;
     }
     if (parts.bucket.size == 0)
-        return FAIL(diag, ILLEGAL_ARGUMENT, "the location %.*s names no bucket", STR_ARG(root));
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the location %.*s has no bucket", STR_ARG(root));
     *out = parts;
     return OK;
 }

@@ -58,7 +58,7 @@ static const char *reason_of(enum pulsar_entry entry)
     switch ((int)entry) {
     case PULSAR_ENCRYPTED: return "it is encrypted";
     case PULSAR_LAST_CHUNK:
-        return "it ends a message whose first chunks lie before the pipeline's position; a rewind "
+        return "it ends a message whose first chunks are before the pipeline's position; a rewind "
                "to before them reads it";
     case PULSAR_UNDESCRIBED:
         return "the broker cannot describe it; it is damaged, or a chunk of a compressed message";

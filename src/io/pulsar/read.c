@@ -140,8 +140,8 @@ static enum step tell_message(struct visiting *v, struct pulsar_partition *p)
     struct source_message message = {.event = SOURCE_MESSAGE, .next = p->next};
     if (!pulsar__open_message(v->pulsar, p->fetched.message, &message))
         return tell_end(v, p, SOURCE_BROKEN,
-                        STR("tarn does not know this version of Pulsar's library; take that of "
-                            "pulsar-client 3.13"));
+                        STR("tarn does not know this version of Pulsar's library; use the "
+                            "library of pulsar-client 3.13"));
     if (++message.next.index == p->fetched.batch_size) {
         message.next = behind_entry(&p->next);
         p->messages += (uint64_t)p->fetched.batch_size;

@@ -66,7 +66,7 @@ void node__begin_if_due(struct node *node)
     }
     if (node->options.peer_listen.size > 0 && !form_should(&node->form))
         return;
-    LOG(node->log, INFO, "cluster.form", "this node makes a new cluster",
+    LOG(node->log, INFO, "cluster.form", "this node creates a new cluster",
         U64("listed", node->form.count));
     begin(node, replica_form(node->replica, &node->diag));
 }

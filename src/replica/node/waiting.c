@@ -47,10 +47,10 @@ static void describe_forming(const struct form *form, char *out, size_t size)
                        members.text);
     else if (missing.count > 0)
         (void)snprintf(out, size,
-                       "the cluster is made once all nodes of --peers are up; not reached: %s",
+                       "the cluster is created once all nodes of --peers are up; not reached: %s",
                        missing.text);
     else
-        (void)snprintf(out, size, "the cluster is being made");
+        (void)snprintf(out, size, "the cluster is being created");
 }
 
 static const struct node_member_status *find_self(const struct node_status *node)

@@ -157,7 +157,7 @@ status raft_restore_entry(struct raft *raft, const struct raft_entry *entry, str
     /* One slot stays free for the no-op of the next term. */
     if (!raft__log_make_room(raft, 2))
         return FAIL(diag, EXHAUSTED,
-                    "the log holds more than %" PRIu32 " entries that are not applied",
+                    "the log contains more than %" PRIu32 " entries that are not applied",
                     raft->log.capacity);
     bool is_news = entry->index > raft_config_index(raft) && RAFT_BUG != 14;
     if (entry->kind == RAFT_ENTRY_CONFIG && is_news)
@@ -174,7 +174,7 @@ status raft_restore_applied(struct raft *raft, uint64_t applied, struct diag *di
     ASSERT(!raft->started);
     if (applied > raft->log.last || applied < raft->applied)
         return FAIL(diag, CORRUPT,
-                    "the state has applied entry %" PRIu64 " but the log holds %" PRIu64
+                    "the state has applied entry %" PRIu64 " but the log contains %" PRIu64
                     " to %" PRIu64,
                     applied, raft->log.first, raft->log.last);
     raft->commit = raft->handed_out = applied;

@@ -431,7 +431,7 @@ static status digest_rows(struct kv_snapshot *snapshot, struct arena *arena, str
         if (!found)
             break;
         if (key.size > KEY_SIZE_MAX) {
-            result = FAIL(diag, CORRUPT, "the store holds a key of %zu bytes", key.size);
+            result = FAIL(diag, CORRUPT, "the store contains a key of %zu bytes", key.size);
             goto out;
         }
         kv_digest_add(out_digest, key, value);

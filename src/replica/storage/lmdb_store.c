@@ -297,8 +297,8 @@ static status open_databases(struct lmdb_store *store, struct diag *diag)
     if (rc == 0)
         result = lmdb__meta_read(txn, store->main, store->path, diag, &store->meta, &found);
     if (rc == 0 && is_ok(result) && stat.ms_entries != store->meta.row_count)
-        result = FAIL(diag, CORRUPT, "%s holds %zu rows where its meta row says %llu", store->path,
-                      stat.ms_entries, (unsigned long long)store->meta.row_count);
+        result = FAIL(diag, CORRUPT, "%s contains %zu rows where its meta row says %llu",
+                      store->path, stat.ms_entries, (unsigned long long)store->meta.row_count);
     if (rc == 0 && is_ok(result) && !found)
         rc = lmdb__meta_write(txn, store->main, &store->meta);
     if (rc == 0 && is_ok(result))

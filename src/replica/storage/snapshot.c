@@ -481,7 +481,7 @@ status snapshot_open(struct env *env, struct arena *arena, const char *dir, cons
     struct snapshot found;
     TRY(snapshot__decode_manifest(arena, bytes, diag, &found));
     if (found.meta.applied_index != ref.index || found.meta.applied_term != ref.term)
-        return FAIL(diag, CORRUPT, "the manifest in %s/%s is that of another snapshot", dir, name);
+        return FAIL(diag, CORRUPT, "the manifest in %s/%s belongs to another snapshot", dir, name);
     memcpy(found.name, ref.name, sizeof found.name);
     TRY(check_files(env, arena, dir, &found, diag));
     *out = found;

@@ -66,8 +66,8 @@ static status open_state(struct restore *r, const char *dir, const char *name, s
     if (meta.applied_index != snapshot.meta.applied_index ||
         meta.digest.low != snapshot.meta.digest.low ||
         meta.digest.high != snapshot.meta.digest.high)
-        return FAIL(diag, CORRUPT, "the snapshot %s/%s holds another state than its manifest says",
-                    dir, name);
+        return FAIL(diag, CORRUPT,
+                    "the snapshot %s/%s contains another state than its manifest says", dir, name);
     return lmdb_store_verify(r->store, diag);
 }
 

@@ -520,7 +520,7 @@ static void describe(struct salvage *s, const struct wal_state *state, uint64_t 
     if (wal_hard_state_is_lost(state))
         (void)snprintf(wal->damage + used, left,
                        ", and the newest ones, with votes, may be lost without a trace: this node "
-                       "cannot take part any more; empty its folder and let it join anew");
+                       "cannot take part any more; empty its folder and let it join again");
     else if (state->lost_index > 0)
         (void)snprintf(wal->damage + used, left, ", those up to %llu of term %llu are lost",
                        (unsigned long long)state->lost_index, (unsigned long long)state->lost_term);

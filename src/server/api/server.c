@@ -407,7 +407,7 @@ static status find_warehouse_root(struct server *server, struct diag *diag)
     struct str location = server__location_of_path(root, &server->texts);
     server->api.warehouse_root = (struct str){"", 0};
     if (location.data == NULL)
-        return FAIL(diag, NOMEM, "could not make the location of the warehouse root");
+        return FAIL(diag, NOMEM, "could not create the location of the warehouse root");
     /* Every name of a data folder is allowed. If it is no valid location, no such warehouse can be
      * made. */
     struct diag *told = config->warehouse_root == NULL ? NULL : diag;

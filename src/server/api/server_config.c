@@ -102,8 +102,9 @@ static status check_tls(const struct tls_files *files, struct diag *diag)
     if (files->cert == NULL && files->key == NULL && files->ca == NULL)
         return OK;
     if (files->cert == NULL || files->key == NULL)
-        return FAIL(diag, INVALID,
-                    "TLS needs both --tls.cert and --tls.key; `tarn cert node` makes these files");
+        return FAIL(
+            diag, INVALID,
+            "TLS needs both --tls.cert and --tls.key; `tarn cert node` creates these files");
     TRY(tls_context_open(files, TLS_API, NULL, diag, &context));
     tls_context_close(context);
     return OK;

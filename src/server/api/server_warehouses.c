@@ -131,7 +131,7 @@ static status put_warehouse(struct server *server, const struct server_warehouse
     bool moves = exists && !str_eq(present.location, wanted.location);
     /* Nothing is written for an unchanged warehouse, so a node can start on a full disk. */
     if (wanted.location.data == NULL)
-        result = FAIL(diag, NOMEM, "could not make the location of a warehouse");
+        result = FAIL(diag, NOMEM, "could not create the location of a warehouse");
     else if (!exists || moves || present.publish != wanted.publish)
         result = proposal_run(server->node, &command, &arena, diag);
     if (result.code == STATUS_ILLEGAL_ARGUMENT && moves)
@@ -153,7 +153,7 @@ static status open_storage(struct server *server, const struct catalog_warehouse
     status opened = stores_get(server->stores, warehouse, &why, &store);
     if (opened.code == STATUS_DENIED && warehouse->secret.size > 0) {
         LOG(server->log, WARN, "warehouse.storage.closed",
-            "the storage of a warehouse cannot be used; the catalog goes on without it",
+            "the storage of a warehouse cannot be used; the catalog continues without it",
             TEXT("warehouse", warehouse->name), CSTR("why", diag_message(&why, opened.code)));
         return OK;
     }
@@ -197,8 +197,8 @@ static void tell_missing(struct server *server, const struct server_warehouse *w
                          status put, const struct diag *diag)
 {
     const char *why = is_ok(put)
-                          ? "the leader has not made it: give all nodes the same --warehouse, "
-                            "or make it with `tarn warehouse create`"
+                          ? "the leader has not created it: give all nodes the same --warehouse, "
+                            "or create it with `tarn warehouse create`"
                           : diag_message(diag, put.code);
     LOG(server->log, WARN, "warehouse.missing", "this node waits for a configured warehouse",
         CSTR("warehouse", warehouse->name), CSTR("why", why));

@@ -101,7 +101,7 @@ status jwt_parse(struct str token, struct arena *arena, struct diag *diag, struc
     if (!is_ok(decoded))
         return malformed(decoded, "signature", diag);
     if (!json_as_str(json_get(jwt.claims, "iss"), &jwt.issuer))
-        return FAIL(diag, UNAUTHENTICATED, "the token names no issuer (iss)");
+        return FAIL(diag, UNAUTHENTICATED, "the token has no issuer (iss)");
     jwt.signed_text = str_slice(token, 0, parts[0].size + 1 + parts[1].size);
     *out = jwt;
     return OK;

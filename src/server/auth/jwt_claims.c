@@ -95,7 +95,8 @@ static status check_kind(const struct jwt *jwt, const struct jwt_rules *rules, s
         return FAIL(diag, UNAUTHENTICATED, "the token's type (typ) is not at+jwt");
     if ((!is_plain && !has_type(jwt, "at+jwt")) || is_text(type, "Refresh") ||
         is_text(type, "Offline") || is_text(type, "Logout"))
-        return FAIL(diag, UNAUTHENTICATED, "the token's type (typ) is not that of an access token");
+        return FAIL(diag, UNAUTHENTICATED,
+                    "the token's type (typ) is not the type of an access token");
     if (rules->kinds != JWT_ID_TOO && is_id_token(jwt))
         return FAIL(diag, UNAUTHENTICATED,
                     "this is an ID token; send the access token, or give the issuer %s the option "

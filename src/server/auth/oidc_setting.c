@@ -243,7 +243,7 @@ static status check_options(const struct oidc_issuer *issuer, struct diag *diag)
         if (jwt_required_claim(item).size == 0 || value.size == 0 ||
             (star >= 0 && (size_t)star + 1 < value.size))
             return refuse_value(issuer, item, "required claim",
-                                "write require=CLAIM=VALUE; a * may only stand at the end", diag);
+                                "write require=CLAIM=VALUE; a * is only allowed at the end", diag);
     }
     return OK;
 }

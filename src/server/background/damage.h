@@ -15,7 +15,7 @@
 #include "state/jobs/oldest.h"
 
 #define DAMAGE_NEW_DELTA_LOG                                                                       \
-    "to make the log anew, set delta-log.enabled to false, delete _delta_log, and set it to true"
+    "to recreate the log, set delta-log.enabled to false, delete _delta_log, and set it to true"
 
 enum { DAMAGE_REPORT_LASTS_S = 86400 };
 /* Raises the condition on this node for a day, or until a task finds the table whole. Any

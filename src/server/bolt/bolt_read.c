@@ -84,7 +84,7 @@ static status visit_leaf(struct walk *walk, struct str element)
     struct str key = cursor_bytes(&data, cursor_u32le(&at));
     struct str value = cursor_bytes(&data, cursor_u32le(&at));
     if (at.failed || data.failed)
-        return damaged(walk, "a key lies outside of its page");
+        return damaged(walk, "a key is outside of its page");
     if (str_cmp(key, walk->last_key) <= 0)
         return damaged(walk, "its keys are not in order");
     walk->last_key = key;
@@ -96,7 +96,7 @@ static status page_get(const struct walk *walk, uint64_t id, struct str *out)
 {
     const struct bolt_file *file = walk->file;
     if (id < 2 || id >= file->bytes.size / file->page_size)
-        return damaged(walk, "a page lies outside of it");
+        return damaged(walk, "a page is outside of it");
     struct cursor head = cursor_of(str_from_pos(file->bytes, id * file->page_size));
     struct cursor whole = head;
     bool is_named = cursor_u64le(&head) == id;

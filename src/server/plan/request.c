@@ -162,7 +162,7 @@ static status read_stats(struct plan_scan *scan, bool case_sensitive)
     while (json_next(&iter, NULL, &item)) {
         struct str name;
         if (!json_as_str(item, &name))
-            return FAIL(scan->input->diag, INVALID, "stats-fields of a scan holds no names");
+            return FAIL(scan->input->diag, INVALID, "stats-fields of a scan contains no names");
         const struct schema_field *field = find_named(scan->schema, name, case_sensitive);
         if (field != NULL)
             scan->stats.items[scan->stats.count++] =

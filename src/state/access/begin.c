@@ -49,7 +49,7 @@ static status find_user(struct access_context *access)
     if (caller->refusal.size > 0)
         return FAIL(diag, UNAUTHENTICATED, "%.*s", STR_ARG(caller->refusal));
     return FAIL(diag, UNAUTHENTICATED, "this request needs a token, and the client has sent none%s",
-                access->is_initialized ? "" : "; `tarn auth init` makes the first one");
+                access->is_initialized ? "" : "; `tarn auth init` creates the first one");
 }
 
 status access_find_subjects(struct access_context *access)

@@ -104,7 +104,7 @@ static status find_odd_number(struct commit *commit, const struct catalog_scan_t
         rows_end > u64_min((uint64_t)table->next_row_id + row_step_max, row_id_max))
         *out = "it takes too many row ids";
     if (number_of(snapshot, "timestamp-ms") < number_of(current, "timestamp-ms") - 2 * day_ms)
-        *out = "its timestamp-ms is days before that of the current snapshot";
+        *out = "its timestamp-ms is days before the current snapshot's";
     if (schema == NULL || schema_id < 0)
         *out = "the table has no schema with its schema-id";
     return OK;

@@ -50,7 +50,7 @@ status access_role_must_exist(struct access_context *access, struct str subject)
     }
     return exists ? OK
                   : FAIL(access->catalog.diag, NOT_FOUND,
-                         "there is no role %.*s; `tarn role create` makes one",
+                         "there is no role %.*s; `tarn role create` creates one",
                          STR_ARG(name_of(subject)));
 }
 

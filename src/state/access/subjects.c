@@ -199,6 +199,6 @@ status access__tell_doubt(const struct access_context *access, status refusal)
     (void)snprintf(text, sizeof(text), "%s", diag_message(diag, refusal.code));
     diag_reset(diag);
     return diag_fail(diag, refusal.code, __FILE__, __LINE__,
-                     "%s (the forbids of all groups of the provider hold, because %.*s)", text,
+                     "%s (the forbids of all groups of the provider apply, because %.*s)", text,
                      STR_ARG(access->caller->unknown_groups));
 }

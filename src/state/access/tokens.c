@@ -85,8 +85,8 @@ status access_token_user(struct access_context *access)
         return FAIL(diag, UNAUTHENTICATED, "the token belongs to another user than the one named");
     if (access->now_ms >= token.expires_ms)
         return FAIL(diag, UNAUTHENTICATED,
-                    "the token has expired; an administrator can make a new "
-                    "one with `tarn token create`");
+                    "the token has expired; an administrator can create a "
+                    "new one with `tarn token create`");
     access->user = arena_copy(access->catalog.arena, token.user); /* it outlives the snapshot */
     access->expires_ms = token.expires_ms;
     return access->user.data != NULL ? OK : NO_MEMORY(diag);

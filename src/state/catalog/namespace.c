@@ -98,7 +98,7 @@ static status load_row(struct catalog_context *context, const struct catalog_req
                        uint64_t *out_id, uint64_t *out_parent)
 {
     if (request->ident.level_count == 0)
-        return FAIL(context->diag, INVALID, "The request names no namespace");
+        return FAIL(context->diag, INVALID, "The request has no namespace");
     return names__namespace_row(context, warehouse->id, &request->ident, out, out_id, out_parent);
 }
 

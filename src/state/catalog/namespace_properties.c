@@ -325,7 +325,7 @@ OPERATION(operation__namespace_properties)
     uint64_t id = 0;
     uint64_t parent = 0;
     if (request->ident.level_count == 0)
-        return FAIL(context->diag, INVALID, "The request names no namespace");
+        return FAIL(context->diag, INVALID, "The request has no namespace");
     TRY(change_read(context, request, warehouse, &change));
     TRY(names__namespace_row(context, warehouse->id, &request->ident, &row, &id, &parent));
     TRY(map_read(context, json_get(row, "properties"), "stored properties", &change.present));

@@ -20,7 +20,7 @@ static status object_id(struct catalog_context *context, const struct catalog_wa
     struct catalog__place place;
     TRY(names__ident_check(context, ident));
     if (kind == CATALOG_OBJECT_NAMESPACE && ident->level_count == 0)
-        return FAIL(context->diag, INVALID, "The request names no namespace");
+        return FAIL(context->diag, INVALID, "The request has no namespace");
     if (kind == CATALOG_OBJECT_NAMESPACE)
         return catalog__namespace_find(context, warehouse->id, ident, out_id);
     if (kind == CATALOG_OBJECT_TABLE && ident->level_count == 1) {

@@ -128,9 +128,10 @@ static status check_key(struct keyspace_context *context, const struct keyspace_
     TRY(rows__live_get(context, fence->key, &kv, &row, &found));
     if (found && kv.create_revision == holder && holder <= fence->revision)
         return OK;
-    const char *why = !found                                 ? "is gone"
-                      : kv.create_revision > fence->revision ? "was made after the fence's revision"
-                                                             : "still waits for it";
+    const char *why = !found ? "is gone"
+                      : kv.create_revision > fence->revision
+                          ? "was created after the fence's revision"
+                          : "still waits for it";
     return FAIL(context->diag, LOCK_NOT_HELD,
                 "Nothing was written: the writer does not hold the lock \"%.*s\", since its key "
                 "%s. Take the lock again, and repeat the work with the new fence",

@@ -55,7 +55,7 @@ static status refuse_keys(const struct json *object, struct diag *diag)
     for (struct json_iter iter = json_iter(object); json_next(&iter, &name, &value);)
         if (json_as_str(value, &text) && memmem(text.data, text.size, mark.data, mark.size) != NULL)
             return FAIL(diag, INVALID,
-                        "\"%.*s\" of a pipeline is not secret, and holds a private key: leave "
+                        "\"%.*s\" of a pipeline is not secret, and contains a private key: leave "
                         "the key out, and give it as the secret \"client-key\"",
                         STR_ARG(name));
     return OK;

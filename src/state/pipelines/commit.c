@@ -108,7 +108,7 @@ static status check_create(struct commit *commit, const struct catalog_request *
     TRY(check_table(commit, request, &table));
     if (definition->creates || str_eq(table.name, definition->rejected_table))
         return OK;
-    return FAIL(diag, DENIED, "the pipeline %.*s makes no tables: its \"create-tables\" is false",
+    return FAIL(diag, DENIED, "the pipeline %.*s creates no tables: its \"create-tables\" is false",
                 STR_ARG(commit->pipeline->name));
 }
 
@@ -326,7 +326,7 @@ static status check(struct commit *commit, const struct catalog_request *request
         return note_table(commit, request->ident.name);
     default:
         return FAIL(commit->context->catalog->diag, DENIED,
-                    "a pipeline's task can only make its tables and commit to them");
+                    "a pipeline's task can only create its tables and commit to them");
     }
 }
 

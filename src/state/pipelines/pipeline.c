@@ -195,7 +195,7 @@ status pipelines_replace(struct pipelines_context *context, struct str name,
                                          !str_eq(before.pulsar_namespace, now->pulsar_namespace)))
         return FAIL(context->catalog->diag, INVALID,
                     "the pipeline's offsets would mean nothing with another kind of broker or "
-                    "another \"pulsar-namespace\": make a new pipeline");
+                    "another \"pulsar-namespace\": create a new pipeline");
     if (secrets != NULL)
         pipeline.secrets = *secrets;
     if (!json_equal(before.namespace, now->namespace) || !str_eq(before.table, now->table)) {

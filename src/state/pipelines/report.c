@@ -134,7 +134,7 @@ static void compare(struct report *report, int64_t first, int64_t end,
     else if (end < partition->next)
         ask(report, PIPELINES_TOPIC_CHANGED, partition->topic,
             arena_printf(arena,
-                         "the topic %.*s was made anew or has lost its end: partition %" PRIu32
+                         "the topic %.*s was recreated or has lost its end: partition %" PRIu32
                          " ends at offset %" PRId64 ", and the pipeline is at %" PRId64,
                          STR_ARG(partition->topic), partition->partition, end, partition->next));
 }
@@ -177,7 +177,7 @@ static status take_partitions(struct report *report)
         TRY(take_partition(report, item));
     if (report->question == PIPELINES_TRUNCATED && report->truncated > 1)
         report->text = arena_printf(report->context->catalog->arena,
-                                    "%.*s. That holds for %zu partitions of this topic",
+                                    "%.*s. That applies to %zu partitions of this topic",
                                     STR_ARG(report->text), report->truncated);
     return OK;
 }

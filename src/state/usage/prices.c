@@ -60,7 +60,7 @@ static status read_members(const struct json *object, const char *what,
         while (at < count && !str_is(key, members[at].name))
             at++;
         if (at == count)
-            return FAIL(diag, INVALID, "\"%s\" of the price sheet has an unknown member \"%.*s\"",
+            return FAIL(diag, INVALID, "\"%s\" of the price sheet has an unknown field \"%.*s\"",
                         what, STR_ARG(str_cut(key, 64)));
     }
     for (const struct member *member = members; member < members + count; member++)

@@ -131,7 +131,7 @@ status avro__plan_make(struct arena *arena, const struct avro_type *type,
     ASSERT(want_count > 0 && want_count < AVRO_WANTS_MAX);
     struct planner planner = {.arena = arena, .diag = diag, .wants = wants, .count = want_count};
     if (type->kind != AVRO_RECORD)
-        return FAIL(diag, INVALID, "an Avro file holds no records");
+        return FAIL(diag, INVALID, "an Avro file contains no records");
     TRY(make(&planner, type, (UINT32_C(1) << want_count) - 1, 0, out));
     for (size_t i = 0; i < want_count; i++) {
         ASSERT(wants[i].depth > 0 && wants[i].depth <= AVRO_PATH_MAX);

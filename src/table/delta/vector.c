@@ -91,7 +91,7 @@ static status read_stored(struct foreign_store *store, struct str key, int64_t o
         return NO_MEMORY(diag);
     ASSERT(key.size > 0 && size <= DELTA_VECTOR_BYTES_MAX);
     if (offset < 0 || offset > INT32_MAX || !foreign_key_is_inside(key))
-        return refuse(diag, "it lies outside its file, or outside the table's folder");
+        return refuse(diag, "it is outside its file, or outside the table's folder");
     status read = store->read_range(store, location, (uint64_t)offset, size + FRAME_BYTES,
                                     out->arena, diag, &blob);
     if (read.code == STATUS_CORRUPT) {

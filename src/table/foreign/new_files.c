@@ -122,7 +122,7 @@ status foreign__flush_here(struct foreign_snapshot *snapshot)
         uint64_t first = 0, last = 0;
         if (positions_next(&beyond, &first, &last))
             return FAIL(draft->diag, ILLEGAL_ARGUMENT,
-                        "a deletion vector names a row that %.*s does not have",
+                        "a deletion vector references a row that %.*s does not have",
                         STR_ARG(str_cut(one->file.path, 300)));
         if (!one->is_known) {
             TRY(learn_names(snapshot, one));
@@ -150,9 +150,10 @@ static status describe(struct foreign_snapshot *snapshot, struct str key, int64_
     positions_init(&one->deleted, &one->arena);
     one->vector = NULL;
     if (!foreign_key_is_inside(key))
-        return FAIL(draft->diag, ILLEGAL_ARGUMENT,
-                    "the file %.*s lies outside the table's folder, as those of a shallow clone do",
-                    STR_ARG(str_cut(key, 300)));
+        return FAIL(
+            draft->diag, ILLEGAL_ARGUMENT,
+            "the file %.*s is outside the table's folder, as the files of a shallow clone are",
+            STR_ARG(str_cut(key, 300)));
     *file = (struct data_file){
         .spec_id = draft->spec->id,
         .path = foreign_location_of_key(draft->store->location, key, &one->arena),

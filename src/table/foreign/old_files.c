@@ -136,8 +136,9 @@ static status check_changes(struct carry *carry)
             return FAIL(carry->diag, UNPROCESSABLE,
                         "the commit removes a file that the table does not have");
         if (change->is_found && is_exact && change->deleted_rows != change->rows_before)
-            return FAIL(carry->diag, UNPROCESSABLE,
-                        "the commit names a file with another deletion vector than the table has");
+            return FAIL(
+                carry->diag, UNPROCESSABLE,
+                "the commit references a file with another deletion vector than the table has");
         /* Only the log shows whether an add without a remove has the file's current vector. */
         carry->changes->needs_rebuild |=
             carry->changes->find == NULL && change->is_found && !change->is_removed && !is_exact;

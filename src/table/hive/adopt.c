@@ -251,7 +251,7 @@ static status take_file(void *context, const struct foreign_entry *entry, struct
     /* Engines disagree on whether to read the folders below a partition (A1). */
     if (str_find(entry->name, '/') >= 0 && !listing->is_recursive)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "the file %.*s lies in a further folder, which only some engines read. Move it "
+                    "the file %.*s is in a further folder, which only some engines read. Move it "
                     "up, or see docs/guides/adopt-hive-table.md",
                     STR_ARG(str_cut(key, 300)));
     listing->file_count++;
@@ -351,7 +351,7 @@ static status add_files(struct foreign_draft *draft, struct hive_value table,
     if (listing.file_count < listing.logged.count)
         TRY_OUT(result, FAIL(draft->diag, ILLEGAL_ARGUMENT,
                              "the table lacks %zu of the files that " HIVE_STREAM_LOG
-                             " names. If they lie in new partitions, run MSCK REPAIR TABLE first",
+                             " names. If they are in new partitions, run MSCK REPAIR TABLE first",
                              listing.logged.count - listing.file_count));
     TRY_OUT(result, foreign_snapshot_flush(&listing.snapshot));
     TRY_OUT(result, foreign_snapshot_finish(&listing.snapshot, "append"));

@@ -25,7 +25,7 @@ static status put(struct moved_deletes_target *targets, size_t count, uint64_t f
         start = end;
     }
     if (first <= last)
-        return FAIL(diag, INVALID, "a delete names row %llu, but the files have %llu rows",
+        return FAIL(diag, INVALID, "a delete references row %llu, but the files have %llu rows",
                     (unsigned long long)last, (unsigned long long)start);
     return OK;
 }

@@ -96,7 +96,7 @@ static status read_blob(struct arena *arena, const struct json *json, size_t end
     TRY(json_opt_str(json, "compression-codec", what, diag, &out->codec, &found));
     if (offset < MAGIC_BYTES || size < 0 || (size_t)offset > end ||
         (size_t)size > end - (size_t)offset)
-        return damaged(diag, "a blob lies outside of it");
+        return damaged(diag, "a blob is outside of it");
     out->offset = (uint64_t)offset;
     out->size_bytes = (uint64_t)size;
     properties = json_get(json, "properties");

@@ -99,7 +99,7 @@ static status read_named(struct lake_reader *reader, const struct json *snapshot
         struct manifest *manifest = NULL;
         struct str bytes;
         if (!json_as_str(item, &line.path))
-            return FAIL(diag, INVALID, "a snapshot names a manifest without a path");
+            return FAIL(diag, INVALID, "a snapshot references a manifest without a path");
         TRY(snapshot_read_manifest(reader, &line, arena, diag, &bytes));
         line.length_bytes = (int64_t)bytes.size;
         TRY(manifest_open(arena, bytes, diag, &manifest));

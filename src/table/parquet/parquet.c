@@ -290,7 +290,7 @@ static const char *check_chunk(const struct parquet_file *file, const struct thr
                    thrift_int(chunk, CHUNK_OFFSET_INDEX_BYTES, 0)) ||
         !is_inside(file, thrift_int(chunk, CHUNK_COLUMN_INDEX, 0),
                    thrift_int(chunk, CHUNK_COLUMN_INDEX_BYTES, 0)))
-        return "a column chunk lies outside of the file";
+        return "a column chunk is outside of the file";
     return NULL;
 }
 

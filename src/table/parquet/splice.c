@@ -72,7 +72,8 @@ static const char *lineage_refusal(const struct parquet_file *file)
     /* Readers use the table's name mapping only if no column has a field-id, and the lineage
      * columns have field-ids. */
     if (!has_field_ids(file))
-        return "a file without field-ids would be read by those of its lineage columns alone";
+        return "a file without field-ids would be read by the field-ids of its lineage columns "
+               "alone";
     if (file->has_row_id && file->has_last_updated && find_lineage(file, 0) > find_lineage(file, 1))
         return "the lineage columns are in the wrong order";
     for (size_t i = shared_columns(file); i < file->column_count; i++) {

@@ -335,7 +335,7 @@ static status check_term(struct scan_binder *binder, const struct scan_predicate
     bool unary = made->test.op <= SCAN_NOT_NULL;
     if (field->parent_id != -1 && !field->parent_is_struct)
         return FAIL(binder->diag, ILLEGAL_ARGUMENT,
-                    "Cannot filter by '%.*s', which lies in a list or map",
+                    "Cannot filter by '%.*s', which is in a list or map",
                     STR_ARG(field->full_name));
     if (!unary && lake_class_of(made->source.kind) == LAKE_CLASS_NONE)
         return FAIL(binder->diag, ILLEGAL_ARGUMENT, "Cannot compare '%.*s' of type %.*s",

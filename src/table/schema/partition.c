@@ -70,7 +70,7 @@ static status parse_spec(struct arena *arena, struct spec *spec, struct diag *di
     TRY(json_need_array(spec->json, "fields", "partition spec", diag, &fields));
     spec->fields = ARENA_ARRAY(arena, struct spec_field, json_size(fields));
     if (spec->fields == NULL)
-        return FAIL(diag, NOMEM, "could not hold %zu partition fields", json_size(fields));
+        return FAIL(diag, NOMEM, "no memory for %zu partition fields", json_size(fields));
     struct json_iter iter = json_iter(fields);
     const struct json *item;
     while (json_next(&iter, NULL, &item)) {
@@ -85,7 +85,7 @@ status spec_parse(struct arena *arena, const struct json *json, struct diag *dia
 {
     struct spec *spec = ARENA_NEW(arena, struct spec);
     if (spec == NULL)
-        return FAIL(diag, NOMEM, "could not hold a partition spec");
+        return FAIL(diag, NOMEM, "no memory for a partition spec");
     spec->json = json;
     TRY(parse_spec(arena, spec, diag));
     *out = spec;
@@ -250,7 +250,7 @@ status spec_rebind(struct arena *arena, const struct spec *spec, const struct sc
     struct spec *bound = ARENA_NEW(arena, struct spec);
     struct spec_field *fields = ARENA_ARRAY(arena, struct spec_field, spec->field_count);
     if (bound == NULL || fields == NULL)
-        return FAIL(diag, NOMEM, "could not hold a partition spec");
+        return FAIL(diag, NOMEM, "no memory for a partition spec");
     *bound = *spec;
     bound->id = 0;
     bound->fields = fields;

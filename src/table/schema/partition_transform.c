@@ -88,7 +88,7 @@ status partition__transform_text(struct arena *arena, struct str text, struct di
         return OK;
     char *lower = arena_alloc(arena, text.size);
     if (lower == NULL)
-        return FAIL(diag, NOMEM, "could not hold a transform");
+        return FAIL(diag, NOMEM, "no memory for a transform");
     for (size_t i = 0; i < text.size; i++) {
         char c = text.data[i];
         lower[i] = (char)(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
@@ -133,7 +133,7 @@ static status check_source(const struct schema *schema, int32_t source_id,
         return FAIL(diag, ILLEGAL_ARGUMENT, "Invalid source type %.*s for transform: %.*s",
                     STR_ARG(source->type_text), STR_ARG(use->transform));
     if (!source->parent_is_struct)
-        return FAIL(diag, ILLEGAL_ARGUMENT, "Invalid %s field parent: %.*s lies in a list or map",
+        return FAIL(diag, ILLEGAL_ARGUMENT, "Invalid %s field parent: %.*s is in a list or map",
                     use->what, STR_ARG(source->full_name));
     return OK;
 }
@@ -159,13 +159,13 @@ static status plural_sources(struct arena *arena, const struct json *ids, const 
                     what);
     sources.ids = ARENA_ARRAY(arena, int32_t, json_size(ids));
     if (sources.ids == NULL)
-        return FAIL(diag, NOMEM, "could not hold %zu source ids", json_size(ids));
+        return FAIL(diag, NOMEM, "no memory for %zu source ids", json_size(ids));
     struct json_iter iter = json_iter(ids);
     const struct json *item;
     while (json_next(&iter, NULL, &item)) {
         if (!json_as_i32(item, &sources.ids[sources.count++]))
             return FAIL(diag, INVALID,
-                        "cannot parse %s field: source-ids must hold 32-bit integers", what);
+                        "cannot parse %s field: source-ids must contain 32-bit integers", what);
     }
     *out = sources;
     return OK;
@@ -181,7 +181,7 @@ status partition__sources_parse(struct arena *arena, const struct json *field, c
     TRY(json_need_i32(field, "source-id", what, diag, &id));
     struct field_sources sources = {.count = 1, .ids = ARENA_NEW(arena, int32_t)};
     if (sources.ids == NULL)
-        return FAIL(diag, NOMEM, "could not hold a source id");
+        return FAIL(diag, NOMEM, "no memory for a source id");
     sources.ids[0] = id;
     *out = sources;
     return OK;
@@ -199,7 +199,7 @@ status partition__sources_rebind(struct arena *arena, const struct field_sources
     struct field_sources bound = *sources;
     bound.ids = ARENA_ARRAY(arena, int32_t, sources->count);
     if (bound.ids == NULL)
-        return FAIL(diag, NOMEM, "could not hold %zu source ids", sources->count);
+        return FAIL(diag, NOMEM, "no memory for %zu source ids", sources->count);
     for (size_t i = 0; i < sources->count; i++) {
         const struct schema_field *old = schema_field_by_id(from, sources->ids[i]);
         const struct schema_field *field =

@@ -79,7 +79,7 @@ static status push_field(const struct parser *p, struct schema_field field)
 {
     struct schema *schema = p->schema;
     if (!ARENA_GROW(p->arena, schema->fields, schema->count, schema->capacity))
-        return FAIL(p->diag, NOMEM, "could not hold more than %zu schema fields", schema->count);
+        return FAIL(p->diag, NOMEM, "no memory for more than %zu schema fields", schema->count);
     schema->fields[schema->count++] = field;
     return OK;
 }
@@ -250,13 +250,13 @@ static status parse_identifiers(const struct parser *p)
     schema->identifiers = ARENA_ARRAY(p->arena, int32_t, json_size(ids));
     schema->identifier_set = ARENA_ARRAY(p->arena, int32_t, json_size(ids));
     if (schema->identifiers == NULL || schema->identifier_set == NULL)
-        return FAIL(p->diag, NOMEM, "could not hold %zu identifier field ids", json_size(ids));
+        return FAIL(p->diag, NOMEM, "no memory for %zu identifier field ids", json_size(ids));
     struct json_iter iter = json_iter(ids);
     const struct json *item;
     while (json_next(&iter, NULL, &item)) {
         if (!json_as_i32(item, &schema->identifiers[schema->identifier_count]))
             return FAIL(p->diag, INVALID,
-                        "cannot parse schema: identifier-field-ids must hold 32-bit integers");
+                        "cannot parse schema: identifier-field-ids must contain 32-bit integers");
         schema->identifier_count++;
     }
     sort_identifiers(schema);
@@ -288,7 +288,7 @@ status schema_parse(struct arena *arena, const struct json *json, struct diag *d
         return FAIL(diag, INVALID, "cannot parse schema: it must be an object");
     struct schema *schema = ARENA_NEW(arena, struct schema);
     if (schema == NULL)
-        return FAIL(diag, NOMEM, "could not hold a schema");
+        return FAIL(diag, NOMEM, "no memory for a schema");
     schema->json = json;
     const struct parser parser = {.arena = arena, .diag = diag, .schema = schema};
     TRY(parse_root(&parser));

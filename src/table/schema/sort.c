@@ -59,7 +59,7 @@ static status parse_order(struct arena *arena, struct sort_order *order, struct 
     TRY(json_need_array(order->json, "fields", "sort order", diag, &fields));
     order->fields = ARENA_ARRAY(arena, struct sort_field, json_size(fields));
     if (order->fields == NULL)
-        return FAIL(diag, NOMEM, "could not hold %zu sort fields", json_size(fields));
+        return FAIL(diag, NOMEM, "no memory for %zu sort fields", json_size(fields));
     struct json_iter iter = json_iter(fields);
     const struct json *item;
     while (json_next(&iter, NULL, &item)) {
@@ -74,7 +74,7 @@ status sort_parse(struct arena *arena, const struct json *json, struct diag *dia
 {
     struct sort_order *order = ARENA_NEW(arena, struct sort_order);
     if (order == NULL)
-        return FAIL(diag, NOMEM, "could not hold a sort order");
+        return FAIL(diag, NOMEM, "no memory for a sort order");
     order->json = json;
     TRY(parse_order(arena, order, diag));
     *out = order;
@@ -126,7 +126,7 @@ status sort_rebind(struct arena *arena, const struct sort_order *order, const st
     struct sort_order *bound = ARENA_NEW(arena, struct sort_order);
     struct sort_field *fields = ARENA_ARRAY(arena, struct sort_field, order->field_count);
     if (bound == NULL || fields == NULL)
-        return FAIL(diag, NOMEM, "could not hold a sort order");
+        return FAIL(diag, NOMEM, "no memory for a sort order");
     *bound = *order;
     bound->fields = fields;
     for (size_t i = 0; i < order->field_count; i++) {

@@ -79,7 +79,7 @@ static status read_schema(struct rows_batch *batch, struct diag *diag)
     int32_t id;
     batch->table_schema = table->schema_json;
     if (!rows__schema_init(schema, &batch->writer.allocator))
-        return FAIL(diag, NOMEM, "could not hold a schema");
+        return FAIL(diag, NOMEM, "no memory for a schema");
     TRY(rows__schema_read(schema, table->schema, &batch->arena, diag));
     if (table->format_version > 0)
         schema->format_version = table->format_version;
@@ -90,7 +90,7 @@ static status read_schema(struct rows_batch *batch, struct diag *diag)
         if (json_as_i32(entry, &id))
             keep_required(rows__node_by_id(schema->root, id));
     TRY(read_names(batch, diag));
-    return rows__schema_lay_out(schema) ? OK : FAIL(diag, NOMEM, "could not hold a schema");
+    return rows__schema_lay_out(schema) ? OK : FAIL(diag, NOMEM, "no memory for a schema");
 }
 
 /* Returns false if the term cannot be computed. */

@@ -69,7 +69,7 @@ static status check_new(const struct grower *g, const struct rows_node *node)
     if (g->schema->column_count > ROWS_COLUMNS_MAX || node->id > FIELD_ID_MAX)
         return FAIL(
             g->diag, INVALID,
-            "cannot add the field %.*s: a table grows to %d columns; make a wider table yourself",
+            "cannot add the field %.*s: a table grows to %d columns; create a wider table yourself",
             STR_ARG(name), ROWS_COLUMNS_MAX);
     if (node->depth > ROWS_DEPTH_MAX)
         return FAIL(g->diag, INVALID, "cannot add the field %.*s: it is more than %d levels deep",

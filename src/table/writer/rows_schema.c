@@ -186,7 +186,7 @@ status rows__schema_read(struct rows_schema *schema, const struct schema *table,
             node = node->parent;
         node = attach(schema, node, &model);
         if (node == NULL)
-            return FAIL(diag, NOMEM, "could not hold the schema of a table");
+            return FAIL(diag, NOMEM, "no memory for the schema of a table");
         if (depth_in_file(node) >= PARQUET_DEPTH_MAX - 1)
             return FAIL(diag, UNSUPPORTED, "cannot write the field %.*s: it is nested too deep",
                         STR_ARG(field->full_name));

@@ -484,7 +484,7 @@ static status find_fields(struct planner *p)
     TRY(grow_by_counts(p));
     move_to_end(p->schema.root, extra_count);
     if (p->schema.root->child_count == 0)
-        return FAIL(p->diag, INVALID, "cannot make a table: no message has a field with a value");
+        return FAIL(p->diag, INVALID, "cannot create a table: no message has a field with a value");
     return OK;
 }
 

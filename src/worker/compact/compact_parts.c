@@ -127,7 +127,7 @@ static status submit(struct whole *whole, const struct compact_pieces *pieces, s
     for (size_t i = 0; i < count; i++)
         if (!json_as_u64(json_get(json_at(json_get(reply.json, "tasks"), i), "id"),
                          &whole->ids[whole->count++]))
-            return FAIL(diag, UNAVAILABLE, "the server has not named all parts that it made");
+            return FAIL(diag, UNAVAILABLE, "the server has not named all parts that it created");
     return OK;
 }
 
@@ -155,7 +155,7 @@ status compact_make_parts(struct compact_job *job, const struct compact_pieces *
     job->report.parts += whole.count;
     job->refused_count = 0; /* the parts find them again */
     worker_task_log(job->task, LOG_INFO,
-                    "made %zu parts for all workers: tasks %" PRIu64 " to %" PRIu64, whole.count,
+                    "created %zu parts for all workers: tasks %" PRIu64 " to %" PRIu64, whole.count,
                     whole.ids[0], whole.ids[whole.count - 1]);
     if (job->report.engine_bytes > 0)
         worker_task_log(job->task, LOG_INFO, "%" PRIu64 " bytes of them go to engine-queue",

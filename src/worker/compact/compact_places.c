@@ -80,7 +80,7 @@ static status add_partition(struct compact_places *places, struct diag *diag)
     struct scan_partition *made = &places->all[places->count];
     if (places->count == PLACES_MAX)
         return FAIL(diag, UNSUPPORTED,
-                    "The files' rows lie in more than %d partitions of the spec %d: choose some of "
+                    "The files' rows are in more than %d partitions of the spec %d: choose some of "
                     "the files with a condition",
                     PLACES_MAX, spec->id);
     *made = (struct scan_partition){.spec = spec,

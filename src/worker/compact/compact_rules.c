@@ -189,7 +189,7 @@ status compact_rules_read(const struct json *input, const struct json *propertie
         rules.max_bytes = rules.target_bytes + rules.target_bytes / 5 * 4;
     if (rules.min_bytes > rules.target_bytes || rules.max_bytes < rules.target_bytes)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "target-file-size-bytes must lie between min-file-size-bytes and "
+                    "target-file-size-bytes must be between min-file-size-bytes and "
                     "max-file-size-bytes");
     *out = rules;
     return OK;

@@ -154,7 +154,7 @@ status framing_refuse(const struct framing *framing, struct str bytes)
     TRY(find_header(framing, "apicurio.value.contentId", &content));
     if (is_glues(bytes) || global.data != NULL || content.data != NULL)
         return FAIL(framing->diag, INVALID,
-                    "the message names its schema in another way; set \"registry-api\" to %s",
+                    "the message references its schema in another way; set \"registry-api\" to %s",
                     is_glues(bytes) ? "glue" : "apicurio");
     return FAIL(framing->diag, INVALID,
                 "the message does not begin with a zero byte and the id of a schema, and no header "

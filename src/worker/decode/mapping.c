@@ -175,7 +175,7 @@ static status lift(struct walk *w, struct place inner, struct str name, const st
         return w->is_type
                    ? OK
                    : FAIL(w->diag, INVALID,
-                          "the field %.*s lies in a list, so it cannot become the column %.*s",
+                          "the field %.*s is in a list, so it cannot become the column %.*s",
                           STR_ARG(str_slice(inner.path, 0, inner.path.size - 1)), STR_ARG(name));
     buf_init(&member, w->arena, ROW_BYTES_MAX);
     inner.out = &member;

@@ -199,7 +199,7 @@ static status fit_time(const struct choice *choice)
         return misfit(choice, (bits & DATES) == 0 ? DATES : unfit);
     if (unfit == 0 && (bits & CELL_UNZONED) != 0 &&
         ((bits & CELL_ZONED) != 0 || choice->run->convert->options.time_zone.size == 0))
-        return refuse(choice, CELL_UNZONED, "names no time zone, and the column needs one",
+        return refuse(choice, CELL_UNZONED, "has no time zone, and the column needs one",
                       (bits & CELL_ZONED) != 0 ? "give all values of the column a zone, or none"
                                                : "name the zone, for example with --time-zone UTC");
     return choose_order(choice);

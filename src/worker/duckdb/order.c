@@ -136,7 +136,8 @@ static status add_sort_key(struct arena *arena, const struct json *field,
         return OK;
     struct str value = find_field(arena, table, (struct str){0}, id, &column);
     if (value.data == NULL)
-        return FAIL(diag, UNSUPPORTED, "the sort order names the field %d, which is no column", id);
+        return FAIL(diag, UNSUPPORTED,
+                    "the sort order references the field %d, which is not a column", id);
     buf_init(&sql, arena, SQL_BYTES_MAX);
     if (column->kind != COLUMN_LEAF || !write_transform(&sql, transform, column->type, value))
         return FAIL(diag, UNSUPPORTED, "rows cannot be sorted by %.*s of %.*s", STR_ARG(transform),

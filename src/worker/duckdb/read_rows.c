@@ -79,7 +79,7 @@ static status write_schema(struct reading *reading, struct arena *arena, struct 
         if ((field->parent_id != -1 && (read->schema == NULL || !field->parent_is_struct)) ||
             lake_class_of(reading->types[i].kind) == LAKE_CLASS_NONE)
             return FAIL(reading->diag, UNSUPPORTED,
-                        "cannot read %.*s, which lies in a list or a map, or has no simple type",
+                        "cannot read %.*s, which is in a list or a map, or has no simple type",
                         STR_ARG(field->full_name));
         buf_str(&text, i > 0 ? STR(",") : STR(""));
         open_struct(read, parent_of(read, field), i, &text);

@@ -74,7 +74,7 @@ static void warn_of_doubt(struct ingest *ingest, const struct ingest_partition *
 {
     worker_task_log(ingest->task, LOG_WARN, "partition %d of %s: %.*s", partition->number,
                     partition->topic->name.data, STR_ARG(why));
-    LOG(ingest->task->log, WARN, "pipeline.gap.unproven", "a pipeline goes on behind a gap",
+    LOG(ingest->task->log, WARN, "pipeline.gap.unproven", "a pipeline continues after a gap",
         TEXT("pipeline", ingest->definition.name), TEXT("topic", partition->topic->name),
         U64("partition", (uint64_t)partition->number), TEXT("why", why));
 }

@@ -103,7 +103,7 @@ status ingest__check_schema(struct ingest *ingest, struct str topic,
     if (hash == label->schema_hash)
         return OK;
     return FAIL(diag, INVALID,
-                "the topic's schemas were made anew, and version %" PRIu64 " is not the one that "
+                "the topic's schemas were recreated, and version %" PRIu64 " is not the one that "
                 "it had when the message was rejected; send the message again",
                 label->schema_version);
 }

@@ -253,7 +253,7 @@ static status wait_for_table(struct ingest *ingest, struct ingest_sink *sink,
     if (!ingest->definition.creates)
         return diag_fail(
             diag, ingest->definition.route_by.size > 0 ? STATUS_INVALID : STATUS_UNAVAILABLE,
-            __FILE__, __LINE__, "there is no table %.*s, and the pipeline does not make tables",
+            __FILE__, __LINE__, "there is no table %.*s, and the pipeline does not create tables",
             STR_ARG(sink->name));
     TRY(ingest__keep(message, true, &sink->arena, diag, &kept));
     ingest->sampled = sink;
@@ -274,7 +274,7 @@ status ingest__find_sink(struct ingest *ingest, const struct ingest_message *mes
     if (name.data == NULL)
         return ingest__no_memory(diag);
     if (str_eq(name, ingest->definition.rejected_table))
-        return FAIL(diag, INVALID, "the message's table would be that of rejected messages");
+        return FAIL(diag, INVALID, "the message's table would be the table of rejected messages");
     TRY(ingest__sink(ingest, name, diag, out));
     TRY(ingest__claim_source(ingest, *out, source, diag));
     if (ingest->definition.route_by.size == 0 && message->source != NULL)

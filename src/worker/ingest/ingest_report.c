@@ -205,11 +205,11 @@ static void write_question(const struct ingest_partition *changed, struct json_w
     char text[INGEST_PROBLEM_MAX];
     (void)snprintf(text, sizeof(text),
                    "partition %d of the topic %s no longer has the messages that were read from "
-                   "it: the topic was made anew, or has lost its end",
+                   "it: the topic was recreated, or has lost its end",
                    changed->number, changed->topic->name.data);
     if (changed->topic->has_new_schemas)
         (void)snprintf(text, sizeof(text),
-                       "the schemas of the topic %s were deleted and made anew. `same` and "
+                       "the schemas of the topic %s were deleted and recreated. `same` and "
                        "`earliest` would read its older messages with the new ones, which may put "
                        "values into wrong columns",
                        changed->topic->name.data);

@@ -224,9 +224,9 @@ status ingest__create_table(struct ingest *ingest, struct ingest_sink *sink, str
         TRY(made);
     diag_reset(diag);
     if (is_ok(made))
-        worker_task_log(task, LOG_INFO, "made the table %.*s", STR_ARG(sink->name));
+        worker_task_log(task, LOG_INFO, "created the table %.*s", STR_ARG(sink->name));
     TRY(ingest__begin_batch(ingest, sink, diag));
-    return sink->is_missing ? FAIL(diag, UNAVAILABLE, "%.*s is no table, and cannot be made",
+    return sink->is_missing ? FAIL(diag, UNAVAILABLE, "%.*s is not a table, and cannot be created",
                                    STR_ARG(sink->name))
                             : OK;
 }

@@ -57,7 +57,8 @@ status ingest__partition(struct ingest *ingest, struct str name, int64_t number,
         if (made == NULL)
             return ingest__no_memory(diag);
         if (ingest->partition_count++ == PIPELINE_PARTITIONS_MAX)
-            return FAIL(diag, TOO_LARGE, "a pipeline reads at most %d partitions: make several",
+            return FAIL(diag, TOO_LARGE,
+                        "a pipeline reads at most %d partitions: create several pipelines",
                         PIPELINE_PARTITIONS_MAX);
         *made = (struct ingest_partition){
             .topic = topic, .number = (int32_t)at, .surveyed_ms = ingest__wall_ms(ingest)};

@@ -63,10 +63,10 @@ void ingest__tell_indexing(void *context, const struct remote_table *table, uint
 {
     struct ingest *ingest = context;
     struct diag ignored = {.count = 0};
-    struct str text =
-        arena_printf(&ingest->batch,
-                     "it reads %" PRIu64 " keys of the table %.*s for its index, and then goes on",
-                     rows, STR_ARG(table->name.levels[table->name.count - 1]));
+    struct str text = arena_printf(&ingest->batch,
+                                   "it reads %" PRIu64
+                                   " keys of the table %.*s for its index, and then continues",
+                                   rows, STR_ARG(table->name.levels[table->name.count - 1]));
     if (text.data != NULL)
         (void)is_ok(tell(ingest, NULL, text, &ignored));
 }

@@ -56,7 +56,7 @@ status age_open(struct arena *arena, const struct table *table, struct str colum
 {
     const struct schema_field *field = schema_field_by_name(table->schema, column);
     if (field == NULL || !holds_time(field->type))
-        return FAIL(diag, ILLEGAL_ARGUMENT, "the table has no column %.*s that holds a time",
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the table has no column %.*s that contains a time",
                     STR_ARG(column));
     *out = (struct age){.column = field->id, .name = column, .type = lake_type_of(field)};
     for (size_t i = 0; i < table->spec_count; i++)

@@ -370,7 +370,7 @@ static status run(struct mover *mover, struct diag *diag)
     mover->now_ms = (int64_t)(task->env->ops->wall_ns(task->env) / 1000000);
     if (mover->classes == NULL)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "The table lies in a folder, which has no storage classes");
+                    "The table is in a folder, which has no storage classes");
     TRY(tiers_open(&mover->arena, mover->table.metadata, diag, &mover->tiers));
     struct str to = json_text(task->input, "to");
     mover->asked = str_is(to, "warm") ? TIER_WARM : str_is(to, "cold") ? TIER_COLD : TIER_HOT;

@@ -171,7 +171,7 @@ static status check_confirmation(const struct repair *repair, struct diag *diag)
     if (json_is_null(losses) && json_is_null(id))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "Nothing was changed: a repair needs the \"losses\" or the \"snapshot-id\" of "
-                    "a dry run as its confirmation. `tarn table repair` makes both steps");
+                    "a dry run as its confirmation. `tarn table repair` does both steps");
     if ((!json_is_null(losses) &&
          !str_eq(json_text(input, "losses"), repair_report_fingerprint(&repair->report))) ||
         (!json_is_null(id) &&

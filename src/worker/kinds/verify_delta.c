@@ -167,7 +167,8 @@ static status compare_formats(struct log_check *self, const struct delta_listing
     const struct delta_segment segment = delta_segment_in(listing, self->version);
     struct delta_tally tally;
     if (self->version < listing->oldest || self->version > listing->newest)
-        return not_compared(self, "the log does not have the version that the catalog names", why);
+        return not_compared(self, "the log does not have the version that the catalog references",
+                            why);
     if (self->snapshot_id != -1 && table_find_snapshot(table, self->snapshot_id) == NULL)
         TRY(remote_table_history(self->check->task->remote, self->check->table, &self->arena, why,
                                  &table));

@@ -138,7 +138,7 @@ status worker_make_task_per_table(struct worker_task *task, struct diag *diag)
     TRY(name_read(json_get(task->input, "namespace"), diag, &namespace));
     TRY(add_tables(&batch, &namespace, diag));
     TRY(submit(&batch, diag));
-    worker_task_log(task, LOG_INFO, "made a task for each of %" PRIu64 " tables", batch.tables);
+    worker_task_log(task, LOG_INFO, "created a task for each of %" PRIu64 " tables", batch.tables);
     buf_printf(&task->result, "{\"tables\":%" PRIu64 "}", batch.tables);
     return OK;
 }

@@ -17,7 +17,8 @@
 #define MOVE(location) "{'updates':[{'action':'set-location','location':'" location "'}]}"
 #define TAKEN(location)                                                                            \
     "400 IllegalArgumentException: The location " location                                         \
-    " is taken: another table lies there, in it or around it. A dropped table counts until its "   \
+    " is taken: another table is stored there, inside it or around it. A dropped table counts "    \
+    "until its "                                                                                   \
     "time ends, or until `tarn undrop expire`"
 
 static status run_change(struct catalog_context *context, void *argument)
@@ -132,7 +133,7 @@ static void locations_may_be_shared_on_request(void **state)
 #define DATA_AT(folder) "{'updates':[" FIXTURE_SET("write.data.path", folder) "]}"
 #define INSIDE(folder)                                                                             \
     "400 IllegalArgumentException: write.data.path cannot be " folder                              \
-    ": another table lies there or around it, and would take the files for its own"
+    ": another table is stored there or around it, and would take the files for its own"
 
 /* Else the other one's removal of orphan files deletes them. */
 static void data_does_not_lie_in_another_table(void **state)

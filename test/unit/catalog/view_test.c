@@ -266,7 +266,7 @@ static void test_create_refuses(void **state)
         {"\"default-namespace\":[\"ns\"],", "",
          "400 BadRequestException: cannot parse view version: missing field default-namespace"},
         {"\"engine\":\"x\"", "\"engine\":{}",
-         "400 BadRequestException: cannot parse view version: summary must hold strings"},
+         "400 BadRequestException: cannot parse view version: summary must contain strings"},
         {"\"long\"", "\"tall\"",
          "400 IllegalArgumentException: Cannot parse type string to primitive: tall"},
     };
@@ -438,7 +438,7 @@ static void test_properties(void **state)
         "400 BadRequestException: cannot parse set-properties: missing field updates");
     assert_string_equal(
         replace_one(&world, "remove-properties", "\"removals\":[1]"),
-        "400 BadRequestException: cannot parse remove-properties: removals must hold "
+        "400 BadRequestException: cannot parse remove-properties: removals must contain "
         "strings");
     world_close(&world);
 }

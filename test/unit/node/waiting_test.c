@@ -32,7 +32,7 @@ static void forming_names_who_is_missing(void **state)
     form_observe(&form, "n3", true, false);
     expect(&node, &form, "the leader of the cluster of n3 (c:3)");
     form_observe(&form, "n3", true, true);
-    expect(&node, &form, "is being made");
+    expect(&node, &form, "is being created");
     assert_true(is_ok(form_init(&form, STR("n4"), STR(""), NULL)));
     expect(&node, &form, "tarn cluster add n4");
 }

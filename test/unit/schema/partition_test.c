@@ -88,7 +88,7 @@ static void test_sources_must_be_reachable(void **state)
     assert_transform(3, "identity", "Cannot partition by non-primitive source field: struct");
     assert_transform(8, "identity", "Cannot partition by non-primitive source field: variant");
     assert_transform(6, "identity",
-                     "Invalid partition field parent: l.element lies in a list or map");
+                     "Invalid partition field parent: l.element is in a list or map");
 }
 
 static void test_names(void **state)

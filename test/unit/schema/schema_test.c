@@ -290,7 +290,7 @@ static void test_malformed_schemas_are_refused(void **state)
         "{\"fields\":[{\"id\":1,\"name\":\"a\",\"required\":false,\"type\":{\"type\":\"set\"}}]}",
         STATUS_ILLEGAL_ARGUMENT, "Cannot parse type from json: {\"type\":\"set\"}");
     assert_parse_fails("{\"fields\":[],\"identifier-field-ids\":[\"a\"]}", STATUS_INVALID,
-                       "cannot parse schema: identifier-field-ids must hold 32-bit integers");
+                       "cannot parse schema: identifier-field-ids must contain 32-bit integers");
 }
 
 static void test_duplicates_are_refused(void **state)

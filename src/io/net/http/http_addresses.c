@@ -27,7 +27,7 @@ status http__addresses_create(uint32_t connections_max, uint32_t per_address_max
     struct http_addresses *table =
         mem_zalloc(sizeof(struct http_addresses) + slots * sizeof(struct slot));
     if (table == NULL)
-        return FAIL(diag, NOMEM, "could not make the table of client addresses");
+        return FAIL(diag, NOMEM, "could not create the table of client addresses");
     (void)pthread_mutex_init(&table->lock, NULL);
     table->mask = slots - 1;
     table->per_address_max = per_address_max;

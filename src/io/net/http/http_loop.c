@@ -200,7 +200,7 @@ static status make_socket(const struct sockaddr_storage *address, const char *ho
         address->ss_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
     int fd = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return FAIL(diag, IO, "could not make a socket: %s",
+        return FAIL(diag, IO, "could not create a socket: %s",
                     uv_strerror(uv_translate_sys_error(errno)));
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
         setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 ||
@@ -246,7 +246,7 @@ static status listen_on(struct http_socket *listener, struct http_port *port, st
 static status init_handles(struct http_loop *loop, struct diag *diag)
 {
     if (uv_loop_init(&loop->uv) != 0)
-        return FAIL(diag, IO, "could not make an event loop");
+        return FAIL(diag, IO, "could not create an event loop");
     uint64_t interval_ms = sweep_interval_ms(&loop->server->limits);
     for (size_t i = 0; i < loop->server->port_count; i++) {
         loop->sockets[i] = (struct http_socket){.loop = loop, .port = &loop->server->ports[i]};
@@ -264,7 +264,7 @@ static status init_handles(struct http_loop *loop, struct diag *diag)
     close_handle(&loop->before_poll);
     (void)uv_run(&loop->uv, UV_RUN_DEFAULT);
     (void)uv_loop_close(&loop->uv);
-    return FAIL(diag, IO, "could not make an event loop's wake-up");
+    return FAIL(diag, IO, "could not create an event loop's wake-up");
 }
 
 status http__loop_open(struct http_loop *loop, struct http_server *server, struct diag *diag)

@@ -371,7 +371,7 @@ static status explain(const struct exchange *exchange, CURLcode code, const char
         return FAIL(diag, TOO_LARGE, "the answer for %.*s is larger than %zu bytes", STR_ARG(where),
                     exchange->body.max);
     if (exchange->body.failed != STATUS_OK || code == CURLE_OUT_OF_MEMORY)
-        return FAIL(diag, NOMEM, "could not hold the answer for %.*s", STR_ARG(where));
+        return FAIL(diag, NOMEM, "no memory for the answer for %.*s", STR_ARG(where));
     (void)curl_easy_getinfo(exchange->curl, CURLINFO_REQUEST_SIZE, &sent);
     /* Once a request was sent, "unsupported" means that the answer is not HTTP. */
     if (code == CURLE_URL_MALFORMAT || (code == CURLE_UNSUPPORTED_PROTOCOL && sent == 0))

@@ -286,7 +286,7 @@ static status check_exposure(const struct peer_config *config, struct diag *diag
     return FAIL(
         diag, INVALID,
         "cannot listen for peers on %s without TLS: anyone who reaches it could rewrite the "
-        "catalog; give a CA, a certificate and a key (`tarn cert` makes them), or say "
+        "catalog; give a CA, a certificate and a key (`tarn cert` creates them), or say "
         "that it is meant to be insecure",
         config->host);
 }
@@ -406,7 +406,7 @@ static status listen_on(struct peer_transport *transport, struct diag *diag)
 static status open_handles(struct peer_transport *transport, struct diag *diag)
 {
     if (uv_loop_init(&transport->uv) != 0)
-        return FAIL(diag, IO, "could not make an event loop");
+        return FAIL(diag, IO, "could not create an event loop");
     if (uv_async_init(&transport->uv, &transport->wakeup, on_wakeup) == 0) {
         (void)uv_timer_init(&transport->uv, &transport->timer);
         (void)uv_timer_init(&transport->uv, &transport->pulse.timer);
@@ -419,7 +419,7 @@ static status open_handles(struct peer_transport *transport, struct diag *diag)
     }
     (void)uv_run(&transport->uv, UV_RUN_DEFAULT);
     (void)uv_loop_close(&transport->uv);
-    return FAIL(diag, IO, "could not make an event loop's handles");
+    return FAIL(diag, IO, "could not create an event loop's handles");
 }
 
 static void free_transport(struct peer_transport *transport)

@@ -182,7 +182,7 @@ static bool check_certificate(struct peer_conn *conn, const struct peer_info *in
 static bool check_start(struct peer_conn *conn, const struct peer_info *info, struct reason *reason)
 {
     return !peer__node_is_newer(conn->transport, info->node_id, info->start) ||
-           deny(reason, "node %s has been started anew, or two nodes have its id", info->name);
+           deny(reason, "node %s has been restarted, or two nodes have its id", info->name);
 }
 
 static bool ask_owner(struct peer_conn *conn, const struct peer_info *info, struct reason *reason)

@@ -119,7 +119,7 @@ static void end_older_start(struct peer_transport *transport, struct peer_node *
 {
     struct peer_info info = node->conns->info;
     bool was_up = node->is_up;
-    LOG(transport->log, DEBUG, "peer.restarted", "a node was started anew", CSTR("peer", info.name),
+    LOG(transport->log, DEBUG, "peer.restarted", "a node was restarted", CSTR("peer", info.name),
         U64("start", start));
     while (node->conns->route_next != NULL)
         peer__conn_close(node->conns, PEER_END_OWN);

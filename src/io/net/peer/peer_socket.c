@@ -84,7 +84,7 @@ status peer__socket_listen(const struct sockaddr_storage *address, const char *h
                         : ((const struct sockaddr_in *)address)->sin_port;
     int fd = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return FAIL(diag, IO, "could not make a socket: %s",
+        return FAIL(diag, IO, "could not create a socket: %s",
                     uv_strerror(uv_translate_sys_error(errno)));
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
         bind(fd, (const struct sockaddr *)address, address_size(address)) != 0 ||

@@ -248,7 +248,7 @@ static status read_list(struct reading *reading, const struct source *source)
         return OK;
     struct str file = canonical(reading, source->snapshot->list);
     if (file.data == NULL)
-        return FAIL(reading->group->diag, INVALID, "a manifest list lies outside the warehouse");
+        return FAIL(reading->group->diag, INVALID, "a manifest list is outside the warehouse");
     TRY(read_file(reading, file, &bytes));
     TRY(know(reading, file, bytes.size, source->holds, false));
     return manifest_list_each(&reading->file, bytes, take_line, reading, reading->group->diag);

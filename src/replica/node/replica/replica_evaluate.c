@@ -120,7 +120,7 @@ static bool refuse_when_full(struct replica *replica, struct node_task *task)
         return false;
     task->result =
         FAIL(task->diag, NOSPACE,
-             "the disk of %s%.*s is nearly full, so writes are refused; reads go on. Free some "
+             "the disk of %s%.*s is nearly full, so writes are refused; reads continue. Free some "
              "space there and try again",
              name.size == 0 ? "this node" : "the leader, ", STR_ARG(name));
     task->wants_snapshot = false;

@@ -337,10 +337,11 @@ static status check_living(const struct replica *replica, const struct raft_conf
         return FAIL(diag, INVALID, "the last voter cannot be removed: a cluster needs one");
     if (living > voters / 2)
         return OK;
-    return FAIL(diag, UNAVAILABLE,
-                "of the %zu voters that would be left only %zu can be reached, too few to go on; "
-                "bring the others back, or remove those that are dead first",
-                voters, living);
+    return FAIL(
+        diag, UNAVAILABLE,
+        "of the %zu voters that would be left only %zu can be reached, too few to continue; "
+        "bring the others back, or remove those that are dead first",
+        voters, living);
 }
 
 static status propose_removal(struct replica *replica, uint64_t id, struct diag *diag)

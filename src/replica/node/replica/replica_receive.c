@@ -68,7 +68,7 @@ static void stop_diverged(struct replica *replica, uint64_t index)
     metric_add(replica->metrics, METRIC_RAFT_DIVERGED, metric_labels(0, 0, 0), 1);
     LOG(replica->log, ERROR, "state.diverged",
         "the state of this node differs from the leader's; it has stopped. Start it with an empty "
-        "folder to get the state anew",
+        "folder to get a fresh copy of the state",
         U64("index", index));
 }
 

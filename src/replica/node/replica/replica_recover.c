@@ -102,7 +102,7 @@ static status check_continuity(const struct replica *replica, struct diag *diag)
     if (log.first_index > state.applied_index + 1)
         return FAIL(diag, CORRUPT,
                     "the state ends at entry %" PRIu64 " but the log begins at %" PRIu64
-                    ", and no snapshot lies between them; restore the data folder from a backup",
+                    ", and no snapshot is between them; restore the data folder from a backup",
                     state.applied_index, log.first_index);
     return OK;
 }

@@ -14,7 +14,7 @@ void replica__fail(struct replica *replica, const char *what)
     if (atomic_exchange(&replica->failed, true))
         return;
     LOG(replica->log, ERROR, "node.failed",
-        "the node cannot go on; restart it after the cause is fixed", CSTR("what", what),
+        "the node cannot continue; restart it after the cause is fixed", CSTR("what", what),
         CSTR("why", diag_message(&replica->diag, STATUS_IO)));
 }
 

@@ -23,7 +23,7 @@ static void run_checks(const struct admin *admin, struct node_status *node,
     const struct check checks[CHECK_COUNT] = {
         {"started",
          "the node is still recovering its log, or waits for its cluster or a configured "
-         "warehouse; its log names the cause",
+         "warehouse; its log output shows the cause",
          CHECK_READY | CHECK_START, atomic_load(admin->started)},
         {"log", "the write-ahead log cannot be written; see the logs, fix the disk, restart",
          CHECK_LIVE | CHECK_READY, !node->has_failed},

@@ -29,7 +29,7 @@ static bool plan_grant(struct action *action)
         STR_ARG(privileges), STR_ARG(query->type.size > 0 ? query->type : STR("table")),
         STR_ARG(query->warehouse), query->warehouse.size > 0 && query->name.size > 0 ? ": " : "",
         STR_ARG(query->name), grants ? "to" : "from", STR_ARG(subject));
-    action->means = grants ? "The grant holds for everything below the object too."
+    action->means = grants ? "The grant applies to everything below the object too."
                            : "It ends with all of its conditions. Other grants and forbids stay.";
     action->target = STR("/management/v1/access/changes");
     action__add_text(action, "{\"changes\":[{\"action\":", query->kind);
@@ -61,7 +61,7 @@ static bool plan_compact(struct action *action)
     struct visit *visit = action->visit;
     struct name name;
     if (!is_ok(name_parse_object(visit->arena, action->query->name, NULL, &name)))
-        return action__refuse(visit, 400, "the address names no table");
+        return action__refuse(visit, 400, "the address has no table");
     action->what = visit_printf(visit, "Compact %.*s in %.*s", STR_ARG(action->query->name),
                                 STR_ARG(action->query->warehouse));
     action->means = "A worker merges its small files and applies its deletes. The old files stay "
@@ -98,8 +98,8 @@ static bool plan_pause(struct action *action)
                              : pipeline_path(action);
     action->what = visit_printf(visit, "%s the %s %.*s", pauses ? "Pause" : "Resume",
                                 is_job ? "job" : "pipeline", STR_ARG(action->query->name));
-    action->means = !pauses  ? "It goes on where it has stopped."
-                    : is_job ? "It makes no tasks until it is resumed."
+    action->means = !pauses  ? "It continues where it stopped."
+                    : is_job ? "It creates no tasks until it is resumed."
                              : "It reads nothing until it is resumed. The brokers may delete old "
                                "messages meanwhile.";
     action->target = visit_printf(visit, "%s/%s", path.data, pauses ? "pause" : "resume");

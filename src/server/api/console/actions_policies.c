@@ -10,7 +10,7 @@ static bool find_policy(struct action *action, const char *behind)
     struct visit *visit = action->visit;
     struct name policy;
     if (!is_ok(name_parse_object(visit->arena, action->query->id, NULL, &policy)))
-        return action__refuse(visit, 400, "the address names no policy");
+        return action__refuse(visit, 400, "the address has no policy");
     action->target = visit_printf(
         visit, "%s%s", visit_object_path(visit, "/polaris/v1", "policies", &policy), behind);
     return true;
@@ -30,7 +30,7 @@ bool action__plan_create_policy(struct action *action)
                                  STR_ARG(query->id), STR_ARG(query->value))
                         .data;
     if (!is_ok(name_parse(visit->arena, query->name, NULL, &namespace)))
-        return action__refuse(visit, 400, "the address names no namespace");
+        return action__refuse(visit, 400, "the address has no namespace");
     action->target = visit_printf(visit, "/polaris/v1/%s/namespaces/%s/policies",
                                   visit_encoded(visit, query->warehouse),
                                   visit_levels(visit, &namespace, namespace.count));
@@ -55,7 +55,7 @@ bool action__plan_attach(struct action *action)
                                "each table. It may delete what only this policy has kept.";
     action->method = attaches ? HTTP_METHOD_PUT : HTTP_METHOD_POST;
     if (!is_ok(name_parse(visit->arena, query->name, NULL, &target)) || target.count == 0)
-        return action__refuse(visit, 400, "the address names no namespace or table");
+        return action__refuse(visit, 400, "the address has no namespace or table");
     action__add_text(action, "{\"target\":{\"type\":",
                      str_is(query->type, "namespace") ? STR("namespace") : STR("table-like"));
     for (size_t i = 0; i < target.count; i++)

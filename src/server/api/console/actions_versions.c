@@ -13,7 +13,7 @@ static bool open_table(struct action *action, struct table_history *out)
     struct visit *visit = action->visit;
     struct name name;
     if (!is_ok(name_parse_object(visit->arena, action->query->name, NULL, &name)))
-        return action__refuse(visit, 400, "the address names no table");
+        return action__refuse(visit, 400, "the address has no table");
     action->target = str_from(visit_object_path(visit, "/v1", "tables", &name));
     const struct json *loaded = visit_get(visit, "%s", action->target.data);
     return loaded != NULL &&
@@ -114,7 +114,7 @@ bool action__plan_drop_ref(struct action *action)
     action->means = "The next expiry deletes the snapshots and files that only it has kept.";
     if (!is_ok(name_parse_object(visit->arena, action->query->name, NULL, &name)) ||
         !str_to_i64(action->query->id, &id) || str_is(ref, "main"))
-        return action__refuse(visit, 400, "the address names no branch or tag that can be dropped");
+        return action__refuse(visit, 400, "the address has no branch or tag that can be dropped");
     action->target = str_from(visit_object_path(visit, "/v1", "tables", &name));
     action__add_text(action,
                      "{\"requirements\":[{\"type\":\"assert-ref-snapshot-id\",\"ref\":", ref);

@@ -128,8 +128,8 @@ static void write_partitions(struct buf *out, struct census *census, bool is_who
         troubled++;
     html(out,
          "<h2>Partitions</h2><p>With several small files or with deletes: %zu of %zu%s. The worst "
-         "stand first.</p>",
-         troubled, count, is_whole ? "" : " that the first files lie in");
+         "are listed first.</p>",
+         troubled, count, is_whole ? "" : " that contain the first files");
     for (const struct partition *one = all; one < all + u64_min(count, SMALLEST_SHOWN); one++) {
         html_row(&table);
         html(out, "<td><code>%.*s</code></td>", STR_ARG(one->name));

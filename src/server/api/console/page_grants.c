@@ -252,8 +252,8 @@ static void write_of_object(struct visit *visit)
         write_grant_form(visit);
     write_statements(visit, grants);
     if (!sees_all)
-        html(&visit->body, "<p class=\"note\">Grants above it, and those of your roles, hold too. "
-                           "To see those of others "
+        html(&visit->body, "<p class=\"note\">Grants above it, and the grants of your roles, "
+                           "apply too. To see the grants of others "
                            "you need the privilege grant or audit.</p>");
 }
 

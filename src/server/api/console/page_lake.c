@@ -110,13 +110,14 @@ static void write_health(struct visit *visit)
          : count > 0  ? "warn"
                       : "good");
     if (count > 0)
-        html(&visit->body, "<strong>%zu condition%s attention.</strong> Causes stand first.</p>",
-             count, count == 1 ? " needs" : "s need");
+        html(&visit->body,
+             "<strong>%zu condition%s attention.</strong> Causes are listed first.</p>", count,
+             count == 1 ? " needs" : "s need");
     else if (html_flag_at(answer, "complete"))
         html(&visit->body, "<strong>Healthy:</strong> no part of the cluster reports a fault.</p>");
     else
         html(&visit->body, "<strong>No fault concerns your tables.</strong> Operators also see "
-                           "those of the cluster.</p>");
+                           "the cluster's conditions.</p>");
     write_conditions(visit, json_get(answer, "conditions"), false);
     write_conditions(visit, json_get(answer, "conditions"), true);
 }

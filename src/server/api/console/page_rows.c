@@ -57,7 +57,7 @@ static const struct json *read_sample(struct visit *visit, struct str uuid)
     if (is_ok(result))
         result = json_parse_document(visit->arena, text, &diag, &sample);
     if (is_ok(result) && !str_eq(html_text_at(sample, "table-uuid"), uuid))
-        result = FAIL(&diag, UNAVAILABLE, "another table has got this name; load the page again");
+        result = FAIL(&diag, UNAVAILABLE, "another table now has this name; load the page again");
     visit->refusal =
         visit_printf(visit, "%s", is_ok(result) ? "" : diag_message(&diag, result.code));
     return is_ok(result) ? sample : NULL;
@@ -82,7 +82,7 @@ void page_rows(struct visit *visit)
     }
     visit->refusal = visit->previewer == NULL
                          ? STR("this node runs with --worker off; use the command")
-                         : STR("another table has got this name; load the page again");
+                         : STR("another table now has this name; load the page again");
     const struct json *sample =
         visit->previewer != NULL && str_eq(html_text_at(visit_get(visit, "%s?snapshots=refs", path),
                                                         "metadata/table-uuid"),

@@ -263,9 +263,10 @@ static status advise_removals(const struct adviser *adviser)
             &(struct wording){"expire"}, NULL));
     if (!retention_allows_orphan_search(&adviser->retention))
         return OK;
-    struct str why = arena_printf(
-        adviser->arena, "no snapshot names these files, and they are older than %" PRIu64 " days",
-        adviser->retention.orphan_age_ms / USAGE_DAY_MS);
+    struct str why =
+        arena_printf(adviser->arena,
+                     "no snapshot references these files, and they are older than %" PRIu64 " days",
+                     adviser->retention.orphan_age_ms / USAGE_DAY_MS);
     return offer(adviser, part_of(adviser, "orphans", HOLDER_ORPHANS, numbers->old_orphans, why),
                  &(struct wording){"orphans"}, NULL);
 }

@@ -234,7 +234,7 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
     TRY(describe(self, CATALOG_LEFTOVER_MOVED, from, is_partition, old));
     TRY(describe(self, CATALOG_LEFTOVER_COPYING, to, is_partition, copies));
     if (catalog_hive_overlap(old->folder, copies->folder))
-        return THROW(self, 'O', "The files cannot move to %.*s: it lies in or around their folder",
+        return THROW(self, 'O', "The files cannot move to %.*s: it is in or around their folder",
                      STR_ARG(str_cut(to, 300)));
     copies->source = old->folder;
     self->hive.left = old;

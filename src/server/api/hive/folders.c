@@ -86,7 +86,7 @@ void hive__make_folders(struct hive_call *self, const struct catalog_hive_change
         made = parallel_run(marks ? THREADS : 1, BUF_COUNT(making.folders, struct str), make_one,
                             &making, self->diag);
     if (!is_ok(made))
-        LOG(self->call.api->log, WARN, "table.folder.failed", "a folder could not be made",
+        LOG(self->call.api->log, WARN, "table.folder.failed", "a folder could not be created",
             TEXT("folder", changes->location), CSTR("why", diag_message(self->diag, made.code)));
     diag_reset(self->diag);
 }

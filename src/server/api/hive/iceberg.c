@@ -193,7 +193,7 @@ static status commit(struct hive_call *self, struct str file)
         (!catalog_is_within(&self->context, file, location) ||
          !json_equal(json_get(before, is_view ? "view-uuid" : "table-uuid"),
                      json_get(self->hive.metadata, is_view ? "view-uuid" : "table-uuid"))))
-        return FAIL(self->diag, DENIED, "the metadata file lies outside the folders of the table");
+        return FAIL(self->diag, DENIED, "the metadata file is outside the folders of the table");
     TRY(is_view ? catalog_hive_view_commit(&self->context, before, &self->hive, &body)
                 : catalog_hive_table_commit(&self->context, before, &self->hive, &body));
     TRY(hive__parse(self, &body, &request.body));

@@ -40,7 +40,7 @@ static const char *const names[][TABLE_OWNER_TYPE + 1] = {{[TABLE_NAME] = "table
                                                            "deserializerClass",
                                                            "serdeType"}};
 enum { LEVELS = COUNTOF(names), INNER = TABLE_STORAGE };
-_Static_assert((int)TABLE_STORAGE == (int)STORAGE_SERDE, "each level lies in the same field");
+_Static_assert((int)TABLE_STORAGE == (int)STORAGE_SERDE, "each level is in the same field");
 
 /* Sets the bits of a path such as sd.location. As in Hive, a list or a map asks for everything. */
 static bool mark(struct str path, struct hive_value parent, uint64_t *wanted, size_t level)

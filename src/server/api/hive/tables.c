@@ -262,7 +262,7 @@ status hive__drop_found(struct hive_call *self, bool deletes_files)
     if (self->hive.shares_files)
         LOG(self->call.api->log, WARN, "purge.skipped", "the files of a dropped Hive table stay",
             TEXT("location", location),
-            CSTR("why", "another table lies there, in it or around it"));
+            CSTR("why", "another table is stored there, inside it or around it"));
     return OK;
 }
 

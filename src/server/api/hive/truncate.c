@@ -83,7 +83,7 @@ static status choose(void *user, const struct catalog_hive_partition *partition)
     struct str folder = hive__place(self, change.location);
     if (!hive__is_inside(folder, truncation->top))
         return FAIL(self->diag, INVALID,
-                    "Nothing was truncated, since the partition %.*s lies outside the table's "
+                    "Nothing was truncated, since the partition %.*s is outside the table's "
                     "folder. Drop that partition instead",
                     STR_ARG(str_cut(change.name, 200)));
     TRY(check_apart(truncation, change.name, folder));

@@ -398,7 +398,7 @@ static status submit_part(struct manage_call *call, struct jobs_context *context
     TRY(catalog_ident_read(json_get(json, "input"), "table", "the input of a part", context->arena,
                            &call->diag, &table));
     if (!command_is_below(&table, &whole->namespace))
-        return FAIL(&call->diag, INVALID, "the table of a part must lie in the task's namespace");
+        return FAIL(&call->diag, INVALID, "the table of a part must be in the task's namespace");
     TRY(command_submit_part(context, &whole->task.work, whole->input, &table, STR(""), out));
     bool shows = out->id != 0;
     if (shows)

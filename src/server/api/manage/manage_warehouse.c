@@ -227,7 +227,7 @@ static status check_location(struct manage_call *call)
         canonical.size > root.size)
         return OK;
     return FAIL(&call->diag, ILLEGAL_ARGUMENT,
-                "a warehouse on the servers' disks must lie below %.*s; --warehouse-root sets "
+                "a warehouse on the servers' disks must be below %.*s; --warehouse-root sets "
                 "another folder, and --warehouse any",
                 STR_ARG(root));
 }

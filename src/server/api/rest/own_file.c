@@ -19,6 +19,6 @@ status call__check_own_file(const struct api_call *call, const struct catalog_wa
     kv_snapshot_close(snapshot);
     if (is_ok(result) && is_foreign)
         return FAIL(diag, DENIED,
-                    "a manifest of this table lies outside the folders that belong to it alone");
+                    "a manifest of this table is outside the folders that belong to it alone");
     return result;
 }

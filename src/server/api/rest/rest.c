@@ -102,7 +102,7 @@ static status answer_at_door(struct api_call *call)
         return result;
     diag_reset(&call->diag);
     return FAIL(&call->diag, COMMIT_UNKNOWN,
-                "the commit was applied, but its answer could not be made");
+                "the commit was applied, but its answer could not be built");
 }
 
 static void start(struct api_call *call);

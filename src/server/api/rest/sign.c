@@ -110,7 +110,7 @@ static status choose_hash(struct signing *signing)
         return NO_MEMORY(&call->diag);
     if (said.size > 0 && !str_eq_nocase(said, signing->payload_hash))
         return FAIL(&call->diag, DENIED,
-                    "this request is not signed: x-amz-content-sha256 is not that of its body");
+                    "this request is not signed: x-amz-content-sha256 does not match its body");
     return OK;
 }
 
@@ -228,8 +228,9 @@ status call__sign(struct api_call *call)
                     "\"remote-signing\": true and keys",
                     STR_ARG(signing->place.warehouse.name));
     if (signing->place.is_shared)
-        return FAIL(&call->diag, DENIED,
-                    "the table's location is the whole warehouse, or other tables may lie there");
+        return FAIL(
+            &call->diag, DENIED,
+            "the table's location is the whole warehouse, or other tables may be stored there");
     TRY(sign_place_of(profile, signing->place.location, call->exchange->arena, &call->diag,
                       &place));
     TRY(sign_check(&place, &signing->wanted, call->exchange->arena, &call->diag,

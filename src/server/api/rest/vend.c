@@ -163,7 +163,7 @@ static status key_arn(const struct storage_profile *profile, struct str partitio
     }
     if (memmem(key.data, key.size, "alias/", 6) != NULL || (!is_arn && account.size == 0))
         return FAIL(diag, DENIED,
-                    "no credentials can be made: kms-key-id must be the key's ARN "
+                    "no credentials can be issued: kms-key-id must be the key's ARN "
                     "(arn:aws:kms:REGION:ACCOUNT:key/ID), since policies take no %s",
                     is_arn || account.size > 0 ? "alias" : "id");
     if (!is_arn)

@@ -63,7 +63,7 @@ static status allows(struct offload_work *work, struct str file, struct arena *a
     struct offload_order *order = CONTAINER_OF(work, struct run, work)->order;
     if (order->allows != NULL)
         return order->allows(order, file, arena, diag);
-    return FAIL(diag, ILLEGAL_ARGUMENT, "the file %.*s lies outside the table's folder",
+    return FAIL(diag, ILLEGAL_ARGUMENT, "the file %.*s is outside the table's folder",
                 STR_ARG(str_cut(file, 300)));
 }
 

@@ -181,7 +181,7 @@ static status leave_foreign(struct delete_batch *batch, struct catalog_context *
     }
     if (count < batch->count)
         LOG(batch->log, INFO, "files.foreign",
-            "files stay, since they lie outside the folders that belong to the table alone",
+            "files stay, since they are outside the folders that belong to the table alone",
             U64("object", batch->job->object_id), U64("files", batch->count - count),
             TEXT("example", example));
     batch->kept += batch->count - count;

@@ -176,7 +176,7 @@ static status check_metadata(struct search *search, const struct object_entry *e
         return OK;
     return FAIL(
         search->diag, ILLEGAL_ARGUMENT,
-        "Nothing was removed: files of another table, which this catalog does not have, lie "
+        "Nothing was removed: files of another table, which this catalog does not have, are "
         "there too. Register %.*s, or delete it if nobody needs that table any more",
         STR_ARG(entry->location));
 }
@@ -188,7 +188,7 @@ static status check_foreign_table(struct search *search, const struct object_ent
     struct arena arena;
     if ((is_judged || search->job->has_delta_writers) && foreign_table_has_log_at(path))
         return FAIL(search->diag, ILLEGAL_ARGUMENT,
-                    "Nothing was removed: a Delta or Hudi table lies in the table's folder too. It "
+                    "Nothing was removed: a Delta or Hudi table is in the table's folder too. It "
                     "has the file %.*s. Move that table, or delete it if nobody needs it any more",
                     STR_ARG(entry->location));
     if (!is_judged || !is_metadata_file(entry->location))

@@ -210,7 +210,7 @@ status claims__need_list(struct catalog_context *context, const struct catalog_w
     return warehouse->has_claims
                ? OK
                : FAIL(context->diag, UNAVAILABLE,
-                      "the list of locations is still being made after an upgrade; try again");
+                      "the list of locations is still being built after an upgrade; try again");
 }
 
 status claims__take_folder(struct catalog_context *context,
@@ -237,7 +237,8 @@ status claims__take_folder(struct catalog_context *context,
     if (!warehouse->shares_locations)
         TRY(claims__look_up(&search, path));
     if (search.count > 0)
-        why_not = "another table lies there or around it, and would take the files for its own";
+        why_not =
+            "another table is stored there or around it, and would take the files for its own";
     else
         TRY(claims__guard_folder(context, warehouse, owner.id, path, &why_not));
     if (why_not != NULL)

@@ -98,22 +98,24 @@ status claims__guard_location(struct catalog_context *context,
     if (!warehouse->shares_locations)
         TRY(claims__is_in_folder_of_other(context, warehouse->id, owner.id, path, &found));
     if (found)
-        *out = "it lies in a folder that another table names in a write.*.path property";
+        *out = "it is in a folder that another table references in a write.*.path property";
     if (found || may_locate ||
         owner.kind == CATALOG_OBJECT_VIEW) /* a view opens no file to its clients */
         return OK;
     TRY(has_left_files(context, warehouse->id, path, &found));
     if (found) {
-        *out = "files of a dropped table or view, or of a staged table, may lie there, in it or "
-               "around it. If they are being purged, try again later. Else choose another "
-               "location, or ask for the privilege locate on the warehouse";
+        *out =
+            "files of a dropped table or view, or of a staged table, may be stored there, in it or "
+            "around it. If they are being purged, try again later. Else choose another "
+            "location, or ask for the privilege locate on the warehouse";
         return OK;
     }
     /* A folder named for its table has no files of the partitions around it (G3). */
     TRY(claims__has_partition_of_other(context, warehouse->id, owner.id, path,
                                        !claims__is_named_for_table(path), &found));
     if (found) {
-        *out = "a partition of another Hive table lies there, in it or around it. Choose another "
+        *out = "a partition of another Hive table is stored there, inside it or around it. Choose "
+               "another "
                "location, or ask for the privilege locate on the warehouse";
         return OK;
     }

@@ -30,9 +30,9 @@ static status check_neighbours(struct catalog_context *context, uint32_t warehou
             continue;
         if (!table__is_followed(&header) &&
             (owns_files || !is_same || header.delta_mode == DELTA_OFF))
-            *out =
-                "an Iceberg table lies there, in it or around it. A dropped table counts until its "
-                "time ends, or until `tarn undrop expire`";
+            *out = "an Iceberg table is stored there, inside it or around it. A dropped table "
+                   "counts until its "
+                   "time ends, or until `tarn undrop expire`";
     }
     return OK;
 }
@@ -78,8 +78,9 @@ static status check_rights(struct catalog_context *context, uint32_t warehouse, 
     for (size_t i = 0; i < search.count; i++)
         if (search.count == NEIGHBOURS_MAX ||
             !catalog_hive_has_id(hive->writable, hive->writable_count, search.found[i].id))
-            *out = "another table lies there, in it or around it. A second table needs the "
-                   "privilege write on that one and the same database, or locate on the warehouse";
+            *out =
+                "another table is stored there, inside it or around it. A second table needs the "
+                "privilege write on that one and the same database, or locate on the warehouse";
     return OK;
 }
 
@@ -94,12 +95,13 @@ status claims__take_for_hive(struct catalog_context *context,
     if (catalog_file_is_elsewhere(context->arena, warehouse, location))
         return !owns_files
                    ? OK
-                   : FAIL(context->diag, ILLEGAL_ARGUMENT,
-                          "A managed table cannot lie at %.*s: tarn deletes files only in its "
-                          "warehouse %.*s. Give the table or its database a location there, or "
-                          "make the table external",
-                          STR_ARG(str_cut(location, 150)),
-                          STR_ARG(str_cut(warehouse->location, 150)));
+                   : FAIL(
+                         context->diag, ILLEGAL_ARGUMENT,
+                         "A managed table cannot be stored at %.*s: tarn deletes files only in its "
+                         "warehouse %.*s. Give the table or its database a location there, or "
+                         "make the table external",
+                         STR_ARG(str_cut(location, 150)),
+                         STR_ARG(str_cut(warehouse->location, 150)));
     TRY(claims__path(context, warehouse, location, &path));
     if (path.size == 0)
         why_not = "it is the folder of the warehouse";
@@ -150,7 +152,7 @@ static status take_free_folder(struct catalog_context *context,
         TRY(claims__guard_location(context, warehouse, (struct claims_owner){id, .is_hive = true},
                                    path, false, &why_not));
     if (why_not != NULL)
-        return FAIL(context->diag, DENIED, "a partition cannot lie at %.*s: %s",
+        return FAIL(context->diag, DENIED, "a partition cannot be stored at %.*s: %s",
                     STR_ARG(str_cut(place, 200)), why_not);
     return claims__note_partition(context, warehouse->id, id, path);
 }
@@ -173,10 +175,11 @@ status claims__take_for_partition(struct catalog_context *context,
         return place.data != NULL ? take_free_folder(context, warehouse, id, place) : OK;
     /* An engine would read the other table's files for those who may read this one. */
     if (context->guard.user.size > 0 && !context->guard.may_locate)
-        return FAIL(context->diag, DENIED,
-                    "another table lies at %.*s, so a partition there needs the privilege locate "
-                    "on the warehouse",
-                    STR_ARG(str_cut(location, 200)));
+        return FAIL(
+            context->diag, DENIED,
+            "another table is stored at %.*s, so a partition there needs the privilege locate "
+            "on the warehouse",
+            STR_ARG(str_cut(location, 200)));
     TRY(claims__path(context, warehouse, location, &path));
     return path.size == 0 ? OK
                           : claims__put(context, warehouse->id,
@@ -197,11 +200,12 @@ status catalog_hive_check_alone(struct catalog_context *context,
     TRY(claims__look_down(&search, path));
     if (search.count == 0 || warehouse->shares_locations)
         return OK;
-    return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                "Another table lies at %.*s, in it or around it. Drop that one first, without its "
-                "files. Hudi's sync makes such tables: one with the Hudi table's name, or with _ro "
-                "and _rt after it",
-                STR_ARG(str_cut(folder, 200)));
+    return FAIL(
+        context->diag, ILLEGAL_ARGUMENT,
+        "Another table is stored at %.*s, in it or around it. Drop that one first, without its "
+        "files. Hudi's sync creates such tables: one with the Hudi table's name, or with _ro "
+        "and _rt after it",
+        STR_ARG(str_cut(folder, 200)));
 }
 
 static status return_one(struct catalog_context *context, uint32_t warehouse,

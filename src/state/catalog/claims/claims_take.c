@@ -79,7 +79,8 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
         TRY(claims__guard_location(context, warehouse, owner, path, context->guard.may_locate,
                                    &why_not));
     else
-        why_not = "another table lies there, in it or around it. A dropped table counts until its "
+        why_not = "another table is stored there, inside it or around it. A dropped table counts "
+                  "until its "
                   "time ends, or until `tarn undrop expire`";
     if (why_not != NULL)
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "The location %.*s is taken: %s",

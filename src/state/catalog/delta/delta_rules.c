@@ -196,7 +196,7 @@ status delta__check_leaving(struct catalog_context *context, const struct catalo
     /* Giving the table away would leave its Delta log stale without telling readers (R3). */
     if (in_purges == NULL && header.delta_versions > 0)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "The Delta log of %.*s would go on showing old rows. Set " DELTA_ENABLED
+                    "The Delta log of %.*s would keep showing old rows. Set " DELTA_ENABLED
                     " to false first, or run: tarn table release",
                     STR_ARG(str_cut(place->dotted, 200)));
     if (is_client && header.delta_mode == DELTA_OFF)

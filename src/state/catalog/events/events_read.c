@@ -131,7 +131,7 @@ static status expired(struct catalog_context *context, const struct query *query
 {
     return FAIL(context->diag, EVENTS_EXPIRED,
                 "Events after position %" PRIu64 " cannot be told completely: %s. Kept are %" PRIu64
-                " to %" PRIu64 "; read the catalog anew and begin without a token",
+                " to %" PRIu64 "; read the catalog again and begin without a token",
                 query->position, why, range->first, range->last);
 }
 

@@ -266,8 +266,9 @@ static status change_refs(struct difference *self)
     struct str name;
 
     if (json_i64_or(json_get(after, "main"), "snapshot-id", current) != current)
-        return FAIL(self->context->diag, ILLEGAL_ARGUMENT,
-                    "The metadata file's current-snapshot-id is not that of its branch main");
+        return FAIL(
+            self->context->diag, ILLEGAL_ARGUMENT,
+            "The metadata file's current-snapshot-id is not the snapshot of its branch main");
     for (struct json_iter iter = json_iter(after); json_next(&iter, &name, &ref);) {
         const struct json *old = json_get_str(before, name);
         if (old == NULL || !json_is(ref, JSON_OBJECT) || !json_equal_but(old, ref, nothing))

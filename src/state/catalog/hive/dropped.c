@@ -83,7 +83,7 @@ status hive__restore(struct catalog_context *context, const struct catalog__plac
     TRY(folder_of(context, &place->warehouse, id, &folder, &is_taken));
     if (is_taken)
         return FAIL(context->diag, ALREADY_EXISTS,
-                    "Another table lies at %.*s, where this one was. Drop that table first, "
+                    "Another table is stored at %.*s, where this one was. Drop that table first, "
                     "without its files",
                     STR_ARG(str_cut(folder, 200)));
     TRY(claims__return_to_hive(context, place->warehouse.id, id));

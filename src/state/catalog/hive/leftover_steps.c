@@ -26,10 +26,11 @@ status catalog_leftover_reserve(struct catalog_context *context,
     TRY(claims__is_shared(context, warehouse, copies->table, copies->folder, copies->top.size > 0,
                           &is_shared));
     if (is_shared)
-        return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "The files cannot move to %.*s: another table lies there, in it or around it. "
-                    "Choose another name",
-                    STR_ARG(str_cut(copies->folder, 200)));
+        return FAIL(
+            context->diag, ILLEGAL_ARGUMENT,
+            "The files cannot move to %.*s: another table is stored there, inside it or around it. "
+            "Choose another name",
+            STR_ARG(str_cut(copies->folder, 200)));
     /* The row must exist before the first file is copied (L1). */
     return leftover__put(context, copies);
 }

@@ -176,9 +176,10 @@ static status truncate_whole(struct catalog_context *context,
 
     TRY(claims__is_shared(context, warehouse, table->id, location, false, &is_shared));
     if (is_shared)
-        return FAIL(context->diag, INVALID,
-                    "Nothing was truncated, since another table lies at %.*s, in it or around it",
-                    STR_ARG(str_cut(location, 200)));
+        return FAIL(
+            context->diag, INVALID,
+            "Nothing was truncated, since another table is stored at %.*s, in it or around it",
+            STR_ARG(str_cut(location, 200)));
     TRY(hive__need_clear(context, warehouse, location));
     TRY(hive__drop_statistics(context, table, STR(""), STR("")));
     return leftover__put(context, context->hive->left);

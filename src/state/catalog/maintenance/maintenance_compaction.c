@@ -250,7 +250,7 @@ void catalog_maintenance_made(struct maintenance_needs *needs, uint64_t task, bo
 
 static const char version_1_note[] =
     "; the table has format version 1, which knows no delete files: once an engine sets its "
-    "property format-version to 2, rows are deleted without writing their data files anew";
+    "property format-version to 2, rows are deleted without rewriting their data files";
 
 static struct str describe_work(const struct check *check, const struct figures *now)
 {

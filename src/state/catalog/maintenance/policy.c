@@ -197,7 +197,7 @@ status catalog_policy_update(struct catalog_context *context, struct str warehou
     TRY(get_policy(context, &home, ident->name, &now));
     if (policy->version != now.version)
         return FAIL(context->diag, POLICY_VERSION,
-                    "The policy has version %llu by now, not %llu: read it again",
+                    "The policy now has version %llu, not %llu: read it again",
                     (unsigned long long)now.version, (unsigned long long)policy->version);
     if (policy->content.data != NULL) {
         TRY(policy__content(context, now.type, policy->content, &content));

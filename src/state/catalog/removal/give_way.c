@@ -123,7 +123,7 @@ static status return_to(struct catalog_context *context, uint32_t id, struct cla
         return claims__put(context, id, owner, path);
     return FAIL(
         context->diag, ALREADY_EXISTS,
-        "Another table now lies at %.*s, where this one was. Drop that table first; without "
+        "Another table is now stored at %.*s, where this one was. Drop that table first; without "
         "a purge its files stay",
         STR_ARG(str_cut(location, 200)));
 }

@@ -209,7 +209,7 @@ static status remove_properties(struct view__edit *edit, const struct json *upda
         struct str name;
         if (!json_as_str(item, &name))
             return FAIL(edit->view->diag, INVALID,
-                        "cannot parse remove-properties: removals must hold strings");
+                        "cannot parse remove-properties: removals must contain strings");
         bool changed = property_map__remove(&edit->view->properties, name);
         edit->properties_changed |= changed;
         edit->changed |= changed;

@@ -16,7 +16,7 @@ static status check_strings(const struct json *value, const char *what, struct d
     struct str text;
     while (json_next(&iter, NULL, &item)) {
         if (!json_as_str(item, &text))
-            return FAIL(diag, INVALID, "cannot parse view version: %s must hold strings", what);
+            return FAIL(diag, INVALID, "cannot parse view version: %s must contain strings", what);
     }
     return OK;
 }

@@ -313,7 +313,7 @@ static status publish_now(struct delta_job *job, uint64_t *out_bytes)
     if (put.code != STATUS_ALREADY_EXISTS)
         return put;
     diag_reset(job->diag);
-    return FAIL(job->diag, COMMIT_FAILED, "a writer by path has just made version %" PRId64,
+    return FAIL(job->diag, COMMIT_FAILED, "a writer by path has just committed version %" PRId64,
                 job->state.version);
 }
 

@@ -211,7 +211,7 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
         commit->changes.removed_count > 0)
         TRY(delta_check_dynamic_overwrite(draft));
     if (commit->is_unclear)
-        return FAIL(draft->base.diag, UNPROCESSABLE, "the commit names a file twice");
+        return FAIL(draft->base.diag, UNPROCESSABLE, "the commit references a file twice");
     TRY(delta_spellings_check(&commit->spellings, draft->base.store, segment, arena,
                               draft->base.diag));
     if (!is_new || draft->base.table.current == NULL) {

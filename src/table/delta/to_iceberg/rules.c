@@ -37,8 +37,7 @@ status delta_check_commit(const struct delta_draft *draft, const struct delta_st
                     "the commit must begin with a commitInfo that has an inCommitTimestamp");
     if (info->in_commit_ms <= before->timestamp_ms)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "the inCommitTimestamp %" PRId64
-                    " is not after that of the last commit, %" PRId64,
+                    "the inCommitTimestamp %" PRId64 " is not after the last commit's, %" PRId64,
                     info->in_commit_ms, before->timestamp_ms);
     if (info->in_commit_ms > draft->base.store->now_ms + AHEAD_MS_MAX)
         return FAIL(diag, ILLEGAL_ARGUMENT,

@@ -42,14 +42,15 @@ static status compare(void *context, const struct delta_action *add, struct diag
     if (spelling->path != hash128(path, 0).low)
         return FAIL(
             diag, ILLEGAL_ARGUMENT,
-            "the commit names %.*s under another spelling of that path, so Delta's "
+            "the commit references %.*s under another spelling of that path, so Delta's "
             "readers would keep its rows. First run: tarn table compact TABLE -p rewrite-all=true",
             STR_ARG(str_cut(path, 300)));
     if (spelling->vector != delta_vector_id(add->vector))
-        return FAIL(diag, UNPROCESSABLE,
-                    "the commit names %.*s with another deletion vector than the table has, so "
-                    "Delta's readers would keep its rows or read them twice",
-                    STR_ARG(str_cut(path, 300)));
+        return FAIL(
+            diag, UNPROCESSABLE,
+            "the commit references %.*s with another deletion vector than the table has, so "
+            "Delta's readers would keep its rows or read them twice",
+            STR_ARG(str_cut(path, 300)));
     return ++self->found == self->paths.count ? (status){STATUS_CANCELLED} : OK;
 }
 

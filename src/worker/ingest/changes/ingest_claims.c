@@ -239,5 +239,5 @@ status ingest__claim_key(struct ingest *ingest, struct ingest_sink *sink,
         json_size(told) == 0
             ? "Without a key no row can be replaced or deleted"
             : "A row without a value in a column of the new key would never be replaced: fill "
-              "such columns before you go on");
+              "such columns before you continue");
 }

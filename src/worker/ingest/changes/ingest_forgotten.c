@@ -22,7 +22,7 @@ enum {
 };
 
 static const char overtaken[] =
-    "messages of one key lie in several partitions or topics, as after partitions were added, and "
+    "messages of one key are in several partitions or topics, as after partitions were added, and "
     "the backlog was too large to let the later time win, so rows may be old";
 
 static const char unchecked[] =

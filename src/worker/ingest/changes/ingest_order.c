@@ -14,7 +14,7 @@
 enum { WAYS = 16, MEMORY_SHARE = 32, BYTES_MOST = 16 << 20 };
 
 static const char unordered[] =
-    "messages of one key lie in several partitions or topics, as after partitions were added, so "
+    "messages of one key are in several partitions or topics, as after partitions were added, so "
     "rows may be old; the later time has won wherever a task remembered both";
 
 static const char unknown_order[] =

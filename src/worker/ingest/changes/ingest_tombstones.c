@@ -109,7 +109,7 @@ status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
         return test_row(ingest, sink, message, row, key, diag);
     if (sink->key_test & DIFFERS)
         return FAIL(diag, INVALID,
-                    "the tombstone names no row, since an earlier message had another key "
+                    "the tombstone identifies no row, since an earlier message had another key "
                     "than its row; send the row's key as the message's, or set \"key-format\"");
     if (sink->table.metadata->current == NULL && rows_sizes(sink->batch).rows == 0)
         return OK; /* there is no row that it could miss */

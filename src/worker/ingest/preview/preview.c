@@ -93,7 +93,7 @@ static status find_table(struct preview *p, struct ingest_sink *sink)
     diag_reset(p->diag);
     if (!p->ingest->definition.creates)
         return FAIL(p->diag, INVALID,
-                    "there is no table %.*s, and the pipeline does not make tables",
+                    "there is no table %.*s, and the pipeline does not create tables",
                     STR_ARG(sink->name));
     TRY(ingest__guess_table(p->ingest, sink, p->diag, &request));
     return request.size == 0 ? OK

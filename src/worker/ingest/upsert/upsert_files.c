@@ -58,7 +58,7 @@ status upsert__know(struct upsert_files *files, const struct data_file *file, st
         return FAIL(diag, UNSUPPORTED, "cannot index %.*s, which has more than 2^32 rows",
                     STR_ARG(file->path));
     if (files->last_number == UINT32_MAX)
-        return FAIL(diag, EXHAUSTED, "the index of keys has seen 2^32 files and must be made anew");
+        return FAIL(diag, EXHAUSTED, "the index of keys has seen 2^32 files and must be rebuilt");
     if (files->count == files->capacity)
         TRY(grow(files, diag));
     struct known_file *known = allocator->alloc(allocator, sizeof *known);

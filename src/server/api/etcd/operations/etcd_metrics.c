@@ -94,7 +94,7 @@ static void write_node(struct scrape *self)
         {"etcd_network_peer_sent_failures_total", "counter", unsent,
          "Messages to other nodes that were not sent."},
         {"etcd_debugging_mvcc_watcher_total", "gauge", etcd_keeper_watchers(self->etcd->keeper),
-         "Watchers, also those of locks and elections."},
+         "Watchers, including the watchers of locks and elections."},
     };
     write_samples(&self->text, samples, COUNTOF(samples));
     write_head(&self->text, "etcd_server_version", "gauge", "The version of etcd's API; always 1.");
