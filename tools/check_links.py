@@ -6,8 +6,12 @@ usage: check_links.py [ROOT]
 
 A link to `page.md#a-heading` needs that heading; its anchor is made as GitHub makes it.  Links in
 code blocks and inline code do not count, and addresses with a scheme are not looked up.
+
+Other files, such as the program's sources, name pages of the manual by their path from the root.
+These paths are checked too, because the program prints them for users to follow.
 """
 
+import functools
 import pathlib
 import re
 import sys
@@ -18,6 +22,10 @@ from tidy import FOREIGN, project_files
 FENCE = re.compile(r"^ {0,3}(```+|~~~+).*?^ {0,3}\1[^\n]*$", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"(`+)(?!`).+?(?<!`)\1(?!`)", re.DOTALL)
 LINK = re.compile(r"\[(?:[^\[\]]|\[[^\]]*\])*\]\(([^()\s]+)\)")
+MENTION = re.compile(r"(?<![\w/])(?<!Iceberg's )(docs/[\w/-]+\.md(?:#[a-z0-9-]+)?)")
+SEAM = re.compile(r'"\s*\n\s*"')  # where the formatter has broken a string of C
+# Their paths are those of other releases, or examples.
+NOT_OF_TODAY = re.compile(r"^(test/released/.*\.jsonl?|test/tools/.*|tools/site/moved.txt)$")
 HEADING = re.compile(r"^#{1,6}[ \t]+(.*?)[ \t#]*$", re.MULTILINE)
 
 
@@ -26,6 +34,7 @@ def blank(found: re.Match[str]) -> str:
     return "\n" * found[0].count("\n")
 
 
+@functools.cache
 def anchors(text: str) -> set[str]:
     """The anchors of a page's headings; a repeated one gets a number."""
     seen: dict[str, int] = {}
@@ -46,28 +55,44 @@ def links(text: str) -> Iterator[tuple[int, str]]:
         yield prose.count("\n", 0, found.start()) + 1, found[1]
 
 
+def fault(place: pathlib.Path, anchor: str) -> str | None:
+    """Why a link to this file and heading leads nowhere."""
+    if not place.exists():
+        return "there is no such file"
+    if anchor and place.suffix == ".md" and anchor not in anchors(place.read_text()):
+        return "there is no such heading"
+    return None
+
+
 def check_page(root: pathlib.Path, page: str) -> Iterator[tuple[int, str]]:
     """Yields (line, message) for each link of the page that leads nowhere."""
     for line, target in links((root / page).read_text()):
         if re.match(r"[a-z][a-z0-9+.-]*:", target):
             continue
         path, _, anchor = target.partition("#")
-        place = (root / page).parent / path if path else root / page
-        if not place.exists():
-            yield line, f"{target}: there is no such file"
-        elif anchor and place.suffix == ".md" and anchor not in anchors(place.read_text()):
-            yield line, f"{target}: there is no such heading"
+        if why := fault((root / page).parent / path if path else root / page, anchor):
+            yield line, f"{target}: {why}"
+
+
+def check_mentions(root: pathlib.Path, name: str) -> Iterator[tuple[int, str]]:
+    """Yields (line, message) for each page that a file names, and that the manual lacks."""
+    text = (root / name).read_text(errors="replace")
+    for target in sorted(set(MENTION.findall(SEAM.sub("", text)))):
+        path, _, anchor = target.partition("#")
+        if why := fault(root / path, anchor):
+            yield text.count("\n", 0, max(0, text.find(path))) + 1, f"{target}: {why}"
 
 
 def main() -> int:
     root = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else __file__).resolve()
     root = root if root.is_dir() else root.parent.parent
     found = 0
-    for page in project_files(root):
-        if not page.endswith(".md") or FOREIGN.search(page) or not (root / page).is_file():
+    for name in project_files(root):
+        if FOREIGN.search(name) or NOT_OF_TODAY.match(name) or not (root / name).is_file():
             continue
-        for line, message in check_page(root, page):
-            print(f"{page}:{line}: {message}")
+        in_links = check_page(root, name) if name.endswith(".md") else ()
+        for line, message in (*in_links, *check_mentions(root, name)):
+            print(f"{name}:{line}: {message}")
             found += 1
     return 1 if found else 0
 

@@ -45,6 +45,17 @@ class CheckLinks(unittest.TestCase):
         self.assertEqual(self.check("[two\nlines](gone.md)\n"),
                          [(1, "gone.md: there is no such file")])
 
+    def test_a_page_that_the_program_prints_must_exist(self):
+        with tempfile.TemporaryDirectory() as name:
+            root = pathlib.Path(name)
+            (root / "docs").mkdir()
+            (root / "docs" / "page.md").write_text("# Here\n")
+            (root / "a.c").write_text('"docs/page.md#here",\n"see docs/page.md"\n  "#gone"\n'
+                                      ', "(docs/gone.md)"\n')
+            self.assertEqual([text for _, text in check_links.check_mentions(root, "a.c")],
+                             ["docs/gone.md: there is no such file",
+                              "docs/page.md#gone: there is no such heading"])
+
     def test_the_project_has_no_broken_link(self):
         done = subprocess.run([sys.executable, TOOLS / "check_links.py"], capture_output=True,
                               text=True, check=False)

@@ -19,7 +19,7 @@ const char *peer_loss_text(enum peer_loss loss)
     case PEER_LOSS_CLOSED: return "closed by the other side";
     case PEER_LOSS_TIMED_OUT: return "no answer";
     case PEER_LOSS_BROKEN: return "damaged bytes";
-    case PEER_LOSS_RESTARTED: return "started anew";
+    case PEER_LOSS_RESTARTED: return "restarted";
     }
     return "?";
 }
