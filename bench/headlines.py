@@ -11,20 +11,20 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
         ("commit", "async, 1 client, distinct tables", "latency_p50"),
     "commit of one client over a bare durable write of 4 KiB":
         ("commit", "async, 1 client, distinct tables", "commit_p50_over_wal"),
-    "commit of one client over that write, with `publish=sync`":
+    "commit of one client over a bare durable write, with `publish=sync`":
         ("commit", "sync, 1 client, distinct tables", "commit_p50_over_wal"),
     "server's time for a commit, 50,000 snapshots over 10":
         ("history", "50000 over 10 snapshots", "commit_cost_ratio_async"),
     "client's wait over a plain copy of the answer, 10,000 snapshots":
         ("history", "publish=async, 10000 snapshots", "wait_over_copy"),
-    "client's wait over that copy, with `publish=sync`":
+    "client's wait over a plain copy of the answer, with `publish=sync`":
         ("history", "publish=sync, 10000 snapshots", "wait_over_copy"),
     "resident memory in 12 minutes of commits, the node's own (MiB)":
         ("soak", "3000 commits a second", "own_peak"),
-    "the same with mapped files, at its highest (MiB)":
+    "peak resident memory including mapped files (MiB)":
         ("soak", "3000 commits a second", "resident_peak"),
     "loading a table of 10,000 snapshots (us)": ("load", "10000 snapshots, all", "latency_p50"),
-    "time of the reference server for that load over tarn's":
+    "the reference server's time to load that table over tarn's":
         ("reference", "tarn publish=async over reference", "load_ratio_10000"),
     "names of 100,000 tables in one answer (ms)":
         ("list", "list 100000 tables, one answer", "total"),
@@ -42,11 +42,13 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
         ("revocation", "200 revocations", "commits_accepted_after"),
     "writes per second over etcd's, 1,000 in flight":
         ("etcd", "tarn / etcd 3.7.3", "writes_ratio_1000"),
-    "these writes on one connection": ("etcd", "tarn / etcd 3.7.3", "writes_ratio_one_connection"),
+    "writes per second over etcd's, on one connection":
+        ("etcd", "tarn / etcd 3.7.3", "writes_ratio_one_connection"),
     "one client's write, median over etcd's": ("etcd", "tarn / etcd 3.7.3", "p50_ratio_1"),
     "linearizable reads per second over etcd's, 1,000 in flight":
         ("etcd", "tarn / etcd 3.7.3", "reads_ratio_1000"),
-    "these reads on one connection": ("etcd", "tarn / etcd 3.7.3", "reads_ratio_one_connection"),
+    "linearizable reads per second over etcd's, on one connection":
+        ("etcd", "tarn / etcd 3.7.3", "reads_ratio_one_connection"),
     "events per second to 1,000 watchers over etcd's": ("etcd", "tarn / etcd 3.7.3", "watch_ratio"),
     "keep-alives per second over etcd's": ("etcd", "tarn / etcd 3.7.3", "keepalive_ratio"),
     "memory of a node with 1,000,000 keys over etcd's":
@@ -59,52 +61,58 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
     "one client's write over the time that disk and network need":
         ("limit", "tarn", "latency_over_model"),
     "messages of 195 bytes for each CPU second": ("ingest", "tarn", "messages_per_cpu_s"),
-    "the same over Connect's": ("ingest", "tarn", "ingest_cpu_ratio_connect"),
+    "messages for each CPU second over Connect's": ("ingest", "tarn", "ingest_cpu_ratio_connect"),
     "peak memory of the worker (MiB)": ("ingest", "tarn", "peak_memory"),
     "peak memory of Connect (MiB)": ("ingest", "connect", "peak_memory"),
     "rows that four `kill -9` lost, of over 2 million": ("ingest", "tarn", "rows_lost"),
     "rows that Connect lost": ("ingest", "connect", "rows_lost"),
     "next commit after those kills, the worst (s)":
         ("ingest", "tarn", "next_commit_after_kill_max"),
-    "the same for Connect (s)": ("ingest", "connect", "next_commit_after_kill_max"),
+    "Connect's next commit after those kills, the worst (s)":
+        ("ingest", "connect", "next_commit_after_kill_max"),
     "age of a row when it is visible, 99th percentile, 2 s promised (s)":
         ("ingest", "promised_2s", "freshness_p99"),
-    "the same with 60 s promised (s)": ("ingest", "promised_60s", "freshness_p99"),
+    "age of a row when it is visible, 99th percentile, 60 s promised (s)":
+        ("ingest", "promised_60s", "freshness_p99"),
     "upserts for each CPU second, format version 3": ("ingest", "upserts-v3", "upsert_rows_s_core"),
-    "the same with format version 2": ("ingest", "upserts-v2", "upsert_rows_s_core"),
+    "upserts for each CPU second, format version 2": ("ingest", "upserts-v2", "upsert_rows_s_core"),
     "CPU time to build the index of the keys (s)": ("ingest", "upserts-v3", "rebuild_cpu_seconds"),
     "peak memory of that worker (MiB)": ("ingest", "upserts-v3", "worker_peak_mib"),
     "messages from Pulsar for each CPU second":
         ("ingest", "tarn from Pulsar", "messages_per_cpu_s"),
-    "the same over those from Kafka": ("ingest", "tarn from Pulsar", "ingest_cpu_ratio_kafka"),
+    "messages for each CPU second, Pulsar over Kafka":
+        ("ingest", "tarn from Pulsar", "ingest_cpu_ratio_kafka"),
     "peak memory of a worker that reads Pulsar (MiB)":
         ("ingest", "tarn from Pulsar", "peak_memory"),
     "node's CPU time for a checked Delta commit (ms)": ("delta", "1000 files", "commit_cpu_ms"),
-    "the same at a million files over a thousand":
+    "CPU time for a Delta commit, a million files over a thousand":
         ("delta", "1000000 over 1000 files", "commit_growth"),
-    "that ratio for an Iceberg append to such a table":
+    "CPU time for an Iceberg append, a million files over a thousand":
         ("delta", "1000000 over 1000 files", "iceberg_commit_growth"),
     "from one format's commit to the other's read, 99th percentile (ms)":
         ("delta", "1000000 files", "visible_p99_ms"),
     "deltalake's CPU time for reading a checkpoint of a million files over tarn's":
         ("delta", "1000000 files in a checkpoint", "replay_cpu_ratio_deltalake"),
-    "the same for a log without a checkpoint":
+    "deltalake's CPU time for reading a log without a checkpoint over tarn's":
         ("delta", "1000000 files in commits", "replay_cpu_ratio_deltalake"),
     "tarn's peak memory for that checkpoint (MiB)":
         ("delta", "1000000 files in a checkpoint", "replay_peak"),
     "Hive's time for get_table over tarn's": ("hive", "Hive over tarn", "get_table_ratio"),
-    "the same for the four calls of an Iceberg commit": ("hive", "Hive over tarn", "commit_ratio"),
-    "the same for a filter on a million partitions": ("hive", "Hive over tarn", "partitions_ratio"),
+    "Hive's time for the four calls of an Iceberg commit over tarn's":
+        ("hive", "Hive over tarn", "commit_ratio"),
+    "Hive's time for a filter on a million partitions over tarn's":
+        ("hive", "Hive over tarn", "partitions_ratio"),
     "CPU time of `tarn table load` over DuckDB's conversion to Parquet":
         ("csv", "tarn over DuckDB", "cpu_ratio_duckdb"),
-    "CPU time of a commit with tracing over that without":
+    "CPU time of a commit, with tracing over without":
         ("tracing", "commit, publish=sync", "cpu_traced_over_off"),
-    "the same for a load": ("tracing", "load", "cpu_traced_over_off"),
+    "CPU time of a load, with tracing over without": ("tracing", "load", "cpu_traced_over_off"),
     "steps of tasks per second, 64 clients":
         ("scheduler", "64 clients, 1 task a request", "transitions_per_s"),
     "Spark's time for a compaction over tarn's, row groups copied":
         ("compact", "narrow", "splice_wall_ratio_spark"),
-    "Spark's CPU time for the same over tarn's": ("compact", "narrow", "splice_cpu_ratio_spark"),
+    "Spark's CPU time for a compaction over tarn's, row groups copied":
+        ("compact", "narrow", "splice_cpu_ratio_spark"),
     "Spark's CPU time for a sorting compaction over tarn's":
         ("compact", "narrow", "sort_cpu_ratio_spark"),
     "compaction of five small files, from the task to its end (ms)":
@@ -114,21 +122,23 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
     "PyIceberg's CPU time for planning a scan over tarn's": ("plan", "all", "cpu_ratio_pyiceberg"),
     "own memory of the node or the worker, the worst operation (MiB)":
         ("scale", "goals", "peak_mib"),
-    "CPU time over that at a tenth of the files, the worst operation that reads all":
+    "CPU time at 10 million files over 1 million, the worst operation that reads all":
         ("scale", "goals", "growth_10x"),
     "share of the manifests' bytes read to compact one changed partition":
         ("scale", "goals", "care_read_share"),
-    "that share to expire snapshots of appends": ("scale", "goals", "expiry_read_share"),
-    "that share to expire the snapshots before a compaction":
+    "share of the manifests' bytes read to expire snapshots of appends":
+        ("scale", "goals", "expiry_read_share"),
+    "share of the manifests' bytes read to expire the snapshots before a compaction":
         ("scale", "goals", "expiry_read_share_compaction"),
     "speed of a compaction with two workers of one core each over one":
         ("scale", "goals", "workers_speedup_2"),
     "Java's CPU time for a plan of all files over tarn's":
         ("scale", "goals", "plan_cpu_ratio_java"),
-    "the same to expire snapshots of appends": ("scale", "goals", "expiry_cpu_ratio_java"),
-    "the same to expire the snapshots before a compaction":
+    "Java's CPU time to expire snapshots of appends over tarn's":
+        ("scale", "goals", "expiry_cpu_ratio_java"),
+    "Java's CPU time to expire the snapshots before a compaction over tarn's":
         ("scale", "goals", "expiry_cpu_ratio_java_compaction"),
-    "time of a commit among them over that among 1,000":
+    "time of a commit, among a million tables over among 1,000":
         ("scale", "goals", "million_tables_commit_ratio"),
     "state for each snapshot of a table that has 1,000 (bytes)":
         ("scale", "goals", "state_bytes_per_snapshot"),
@@ -143,7 +153,8 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
     "choice among 16 GPUs, the worst size (ms)": ("gpu", "goals", "choice_ms_max"),
     "share of tasks whose GPUs are linked, in a simulated fleet":
         ("gpu", "goals", "linked_share_tarn"),
-    "the same with first-fit": ("gpu", "goals", "linked_share_first_fit"),
+    "share of tasks whose GPUs are linked with first-fit scheduling":
+        ("gpu", "goals", "linked_share_first_fit"),
     "size of a compaction's files with `write.layout=gpu` over the usual":
         ("gpu", "goals", "layout_size_ratio"),
     "DuckDB's CPU time for a scan of them over the usual": ("gpu", "goals", "layout_scan_ratio"),
