@@ -126,7 +126,7 @@ enum {
     "The files of an expiry are found after its task has ended. Name their queue in a policy of "  \
     "the type snapshot-expiry"
 static const struct input_field fields[] = {
-#define INPUT_FIELD(kinds, name, type) {kinds, name, is_##type, MUST_BE_##type},
+#define INPUT_FIELD(kinds, name, type, ...) {kinds, name, is_##type, MUST_BE_##type},
 #define INPUT_REFUSED(kinds, name, why) {kinds, name, NULL, why},
 #include "state/jobs/kinds.def"
 };

@@ -5,9 +5,9 @@
 #include "state/jobs/kinds.h"
 
 static const struct jobs_kind kinds[JOBS_KINDS] = {
-#define WORKER_KIND(id, name, function, right, effect, maintains)                                  \
+#define WORKER_KIND(id, name, function, right, effect, maintains, about)                           \
     {JOBS_KIND_##id, name, "tables", JOBS_RIGHT_##right, effect, maintains},
-#define LEADER_KIND(id, name, function, right, effect, maintains)                                  \
+#define LEADER_KIND(id, name, function, right, effect, maintains, about)                           \
     {JOBS_KIND_##id, name, "catalog", JOBS_RIGHT_##right, effect, maintains},
 #define OFFLOAD_KIND(id, name, ...)                                                                \
     {JOBS_KIND_##id, name, "tables", JOBS_RIGHT_MAINTAIN, "", .is_offloaded = true},
