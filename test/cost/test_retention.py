@@ -246,12 +246,9 @@ def test_an_input_has_only_the_fields_of_its_kind():
 
 
 def test_every_kind_and_field_is_declared_and_documented():
-    def read(path):
-        return (runner.ROOT / path).read_text()
-    declared, page = read("src/state/jobs/kinds.def"), read("docs/concepts/maintenance.md")
-    page += read("docs/operations/large-tables.md")
-    manual = "".join(file.read_text() for file in (runner.ROOT / "docs").glob("*.md"))
+    declared = (runner.ROOT / "src/state/jobs/kinds.def").read_text()
+    page = (runner.ROOT / "docs/reference/task-kinds.md").read_text()
     kinds = re.findall(r'^\w+_KIND\(\w+, "(.*?)"', declared, re.M)
-    assert kinds and [kind for kind in kinds if f"`{kind}`" not in manual] == []
-    for name in re.findall(r'^INPUT_FIELD\((?!OF\(FIND\)).*"(.*)", \w+\)$', declared, re.M):
-        assert f"`{name}" in page or f"{name}=" in page, name
+    assert kinds and [kind for kind in kinds if f"\n### {kind}\n" not in page] == []
+    fields = re.findall(r'^INPUT_FIELD\([^"]*"(.*?)"', declared, re.M)
+    assert fields and [field for field in fields if f"\n| `{field}` |" not in page] == []

@@ -129,8 +129,8 @@ check "bash completes synonyms" 0 "delete" completes tarn table de
 check "bash completes their flags" 0 "--purge" completes tarn table rm --pu
 check "zsh knows synonyms" 0 "'table drop'*|'table rm'*" "$TARN" completion zsh
 check "fish knows synonyms" 0 "from table' -a rm " "$TARN" completion fish
-"$TARN" help --markdown >"$folder/cli.md"
-check "docs/reference/cli.md is fresh" 0 "" diff docs/reference/cli.md "$folder/cli.md"
+check "the reference of commands and settings is fresh" 0 "" \
+    python3 tools/reference/main.py --check --tarn "$TARN" --page cli --page settings
 
 # --- with a node ---
 start_node "$folder/data"

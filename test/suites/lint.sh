@@ -53,11 +53,11 @@ check_shell() { shell_scripts | xargs -r shellcheck --external-sources; }
 # The folders' programs have modules of the same names, so each folder is checked by itself.
 check_types() {
     wrong=0
-    for package in tools tools/setup contrib bench bench/append bench/cluster bench/compact \
-        bench/gc bench/plan bench/ingest bench/revocation bench/tracing demo deploy/monitoring \
-        packaging test test/support test/console test/diagnosis test/grants test/identity \
-        test/kubernetes test/login test/monitoring test/packages test/released test/streams \
-        test/tracing; do
+    for package in tools tools/reference tools/setup contrib bench bench/append bench/cluster \
+        bench/compact bench/gc bench/plan bench/ingest bench/revocation bench/tracing demo \
+        deploy/monitoring packaging test test/support test/console test/diagnosis test/grants \
+        test/identity test/kubernetes test/login test/monitoring test/packages test/released \
+        test/streams test/tracing; do
         strict=
         case $package in
         tools | contrib) strict=--check-untyped-defs ;;
@@ -86,6 +86,7 @@ one python .cache/lint/bin/ruff check --quiet --output-format concise .
 one types check_types
 # shellcheck disable=SC2086 # test/run.py names one target or none
 one compile tools/build strict ${TARN_TARGETS:-}
+one reference python3 tools/reference/main.py --check
 one symbols python3 tools/check_symbols.py build
 one circles python3 tools/check_circles.py build
 [ "${1:-}" != --deep ] || one clang-tidy check_deep
