@@ -12,8 +12,9 @@ enum { EVIDENCE_BYTES_MAX = 2048 };
 const struct condition_facts *condition_facts(enum condition_kind kind)
 {
     static const struct condition_facts facts[] = {
-#define CONDITION(id, name, severity, scope, ...)                                                  \
-    {name, SEVERITY_##severity, SCOPE_##scope, __VA_ARGS__},
+/* Only a string literal can follow "", so a kind without a page does not compile. */
+#define CONDITION(id, name, severity, scope, settle_s, page, ...)                                  \
+    {name, SEVERITY_##severity, SCOPE_##scope, settle_s, "" page, __VA_ARGS__},
 #include "base/conditions.def"
 #undef CONDITION
     };

@@ -56,9 +56,10 @@ def test_unknown_names_are_refused(group: Group) -> None:
 def test_each_alert_has_its_page(group: Group) -> None:
     page = text_of(ROOT, "docs/operations/runbooks.md")
     sections = {title.lower().replace(" ", "-"): body for title, body in
-                re.findall(r"^## (.*)\n((?:(?!## ).*\n)*)", page, re.MULTILINE)}
-    expect(sorted(sections) == sorted(each.page for each in alerts.ALERTS), list(sections))
-    expect(set(faults.FAULTS) <= set(sections), "each of the ten faults has an alert")
+                re.findall(r"^### (.*)\n((?:(?!#).*\n)*)", page, re.MULTILINE)}
+    pages = {anchor for anchor, body in sections.items() if body.startswith("\nAlert `Tarn")}
+    expect(pages == {each.page for each in alerts.ALERTS}, pages)
+    expect(set(faults.FAULTS) <= pages, "each of the ten faults has an alert")
     for alert in alerts.ALERTS:
         expect(f"`{alert.name}` ({alert.severity})" in sections[alert.page], alert.name)
     metrics = generate.read_metrics(group.binary)

@@ -177,8 +177,7 @@ static void write_time(struct json_writer *w, const char *key, uint64_t ms)
 
 const char *finding_page(const struct finding *finding)
 {
-    const char *page = condition_facts(finding->kind)->page;
-    return page == NULL ? "reference/conditions.md#kinds" : page;
+    return condition_facts(finding->kind)->page;
 }
 
 /* Other names would need quotes in a shell, so their placeholder stays. */
