@@ -7,6 +7,7 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/debug/collect.h"
+#include "cli/debug/report.h"
 #include "cli/print.h"
 #include "cli/settings.h"
 #include "server/recorder/analysis.h"
@@ -33,7 +34,32 @@ static void write_findings(struct json_writer *w, const char *key, const struct 
     jw_end(w);
 }
 
-static void tell_json(struct cli *cli, const struct bundle *bundle, const struct analysis *analysis)
+static void write_timeline(struct cli *cli, struct json_writer *w, const struct timeline *timeline)
+{
+    jw_put_array(w, "timeline");
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct timeline_row *row = &timeline->rows[i];
+        jw_object(w);
+        write_text(w, "time", timeline_time(cli->arena, row->first_ms));
+        write_text(w, "node", row->node);
+        write_text(w, "event", str_from(row->event));
+        write_text(w, "text", str_from(row->text));
+        jw_put_u64(w, "count", row->times);
+        if (row->times > 1)
+            write_text(w, "until", timeline_time(cli->arena, row->last_ms));
+        jw_end(w);
+    }
+    jw_end(w);
+    jw_put_array(w, "blind-spots");
+    for (size_t i = 0; i < BUF_COUNT(timeline->blind_spots, struct str); i++) {
+        struct str text = BUF_ITEMS(timeline->blind_spots, struct str)[i];
+        jw_str(w, str_is_utf8(text) ? text : STR("[not UTF-8]"));
+    }
+    jw_end(w);
+}
+
+static void tell_json(struct cli *cli, const struct bundle *bundle, const struct analysis *analysis,
+                      const struct timeline *timeline)
 {
     struct json_writer w;
     struct buf text;
@@ -55,6 +81,7 @@ static void tell_json(struct cli *cli, const struct bundle *bundle, const struct
         jw_end(&w);
     }
     jw_end(&w);
+    write_timeline(cli, &w, timeline);
     jw_end(&w);
     print_json(cli, buf_view(&text));
 }
@@ -115,6 +142,7 @@ int cli_debug_analyze(struct cli *cli)
     struct diag diag = {.count = 0};
     struct bundle *bundle = NULL;
     struct analysis analysis;
+    struct timeline timeline = {.count = 0};
     uint64_t stuck_after_ms = STUCK_AFTER_MS;
     if (stuck_after != NULL &&
         (!settings_duration_ms(stuck_after, &stuck_after_ms) || stuck_after_ms == 0))
@@ -125,12 +153,19 @@ int cli_debug_analyze(struct cli *cli)
         return exit_code;
     const struct history_options options = {.stuck_after_s = (double)stuck_after_ms / 1000};
     status result = analysis_make(bundle, &options, cli->arena, &diag, &analysis);
+    if (is_ok(result) && (cli->format == CLI_JSON || args_has(cli->args, "report")))
+        result = timeline_make(bundle, cli->arena, &diag, &timeline);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
     exit_code = analysis.count > 0 ? CLI_OK : collect_need_any(cli, bundle);
     if (exit_code != CLI_OK)
         return exit_code;
-    (cli->format == CLI_JSON ? tell_json : tell)(cli, bundle, &analysis);
+    if (cli->format == CLI_JSON)
+        tell_json(cli, bundle, &analysis, &timeline);
+    else if (args_has(cli->args, "report"))
+        report_print(cli, bundle, &analysis, &timeline);
+    else
+        tell(cli, bundle, &analysis);
     if (analysis.lasting > 0)
         return CLI_FAILURE;
     return analysis.examined < bundle->count ? CLI_PARTIAL : CLI_OK;
