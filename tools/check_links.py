@@ -90,8 +90,7 @@ def main() -> int:
     for name in project_files(root):
         if FOREIGN.search(name) or NOT_OF_TODAY.match(name) or not (root / name).is_file():
             continue
-        in_links = check_page(root, name) if name.endswith(".md") else ()
-        for line, message in (*in_links, *check_mentions(root, name)):
+        for line, message in (check_page if name.endswith(".md") else check_mentions)(root, name):
             print(f"{name}:{line}: {message}")
             found += 1
     return 1 if found else 0

@@ -125,11 +125,16 @@ def mistakes_are_found():
 
 
 def index_has_every_page():
-    index = (runner.ROOT / "docs" / "README.md").read_text()
-    pages = {str(path.relative_to(runner.ROOT / "docs"))
-             for path in (runner.ROOT / "docs").glob("*/*.md")}
-    missing = sorted(page for page in pages if f"]({page})" not in index)
-    assert not missing, f"docs/README.md lacks {missing}"
+    missing = [str(path.relative_to(runner.ROOT)) for path in runner.ROOT.glob("docs/*/*.md")
+               if path.name != "README.md"
+               and f"]({path.name})" not in path.with_name("README.md").read_text()]
+    assert not missing, f"the README.md of their section lacks {missing}"
+
+
+def guides_end_with_their_limits():
+    for page, text in read_pages().items():
+        if page.startswith("docs/guides/") and not page.endswith("README.md"):
+            assert re.findall(r"(?m)^## .*", text)[-1] == "## Limits", page
 
 
 if __name__ == "__main__":
@@ -140,4 +145,5 @@ if __name__ == "__main__":
              for page, text in read_pages().items()}
     tests["mistakes in a page are found"] = mistakes_are_found
     tests["the index has every page"] = index_has_every_page
+    tests["guides end with their limits"] = guides_end_with_their_limits
     sys.exit(runner.main(tests, options))
