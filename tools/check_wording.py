@@ -21,6 +21,7 @@ PHRASES = {r"anew": "recreated, rewritten or again",
            r"holds? for": "applies to",
            r"for good": "permanently",
            r"has got": "has"}
+FIXED = {"removed for good"}  # values of JSON fields, on which programs rely
 LITERALS = re.compile(r"""(?s)/\*.*?\*/|'(?:\\.|[^'\\])'|((?:"(?:\\.|[^"\\\n])*"\s*)+)""")
 
 
@@ -40,7 +41,7 @@ def check(name: str, content: str) -> Iterator[str]:
     """Yields a message for each phrase."""
     any_phrase = re.compile(rf"(?i)\b({'|'.join(PHRASES)})\b")
     for line, text in texts(name, content):
-        if found := any_phrase.search(text):
+        if (found := any_phrase.search(text)) and text.strip('" \n') not in FIXED:
             better = next(words for phrase, words in PHRASES.items()
                           if re.fullmatch(phrase, found[1], re.IGNORECASE))
             yield f'{name}:{line}: instead of "{found[1]}", write {better}'

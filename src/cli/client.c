@@ -111,7 +111,7 @@ int client_refused(struct client *client, const char *method, struct str path,
     if (reply->status_code == 403 && what.data != NULL &&
         strstr(what.data, ": the storage said ") != NULL)
         fix = "give the warehouse's keys access to that file; `tarn warehouse validate` tests them";
-    if (reply->status_code == 403 && fix == NULL)
+    if (reply->status_code == 403 && fix == NULL && !str_is(type, "LockNotHeldException"))
         fix = "`tarn explain PRIVILEGE on KIND NAME` shows which grants decide; `tarn whoami` "
               "shows who you are";
     return print_problem(client->cli, exit_of_http(reply->status_code), what.data, cause.data, fix);

@@ -249,7 +249,7 @@ static void markdown(FILE *out)
     size_t count = 0;
     const struct cli_command *table = command_table(&count);
     fputs("# The command line\n\n"
-          "`tarn help --markdown` prints this page, and a test compares the two.\n\n"
+          "`tarn help --markdown` prints this page.\n\n"
           "Every command takes:\n\n| Flag | Meaning |\n|---|---|\n",
           out);
     for (size_t i = 0; flag_at(i) != NULL && flag_is_global(flag_at(i)); i++)

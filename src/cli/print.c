@@ -322,10 +322,24 @@ bool print_confirm(struct cli *cli, const char *action, const char *name, int *o
     return false;
 }
 
+/* Programs compare the field "done", so it keeps its value when the text for people is reworded. */
+static const char *done_value(const char *action)
+{
+    static const char *const kept[][2] = {{"created task", "made task"},
+                                          {"created the administrator", "made the administrator"},
+                                          {"removed permanently", "removed for good"},
+                                          {"protected", "protects"},
+                                          {"ended the protection of", "no longer protects"}};
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
+        if (strcmp(action, kept[i][0]) == 0)
+            return kept[i][1];
+    return action;
+}
+
 void print_done_members(struct cli *cli, const char *action, const char *object,
                         struct json_writer *w)
 {
-    jw_put_cstr(w, "done", action);
+    jw_put_cstr(w, "done", done_value(action));
     jw_put_cstr(w, "object", object);
     jw_put_bool(w, "dry-run", cli->dry_run);
 }

@@ -11,7 +11,7 @@ struct gpu_question {
     struct name name;
     const struct json *prices; /* the server's sheet; NULL: the advice names no money */
 };
-/* Writes the JSON object of docs/guides/gpus.md. Fails like the catalog and the store. */
+/* Writes the JSON object of docs/reference/gpus.md. Fails like the catalog and the store. */
 status remote_advise_for_gpu(struct env *env, struct remote *remote,
                              const struct gpu_question *question, struct arena *arena,
                              struct diag *diag, struct buf *out);

@@ -380,7 +380,7 @@ def test_verify_finds_times_in_milliseconds_and_a_compaction_converts_them():
                                                    coerce_timestamps=unit))
                      for unit in ("us", "ms")])
     said = lake.tarn("table", "verify", "ns.added", "--all", code=1)
-    assert "ms.parquet: its column at has times in milliseconds" in said and "1 problems" in said
+    assert "ms.parquet: its column at has times in milliseconds" in said and "; 1 problem" in said
     lake.tarn("table", "compact", "ns.added", "-p", "rewrite-all=true")
     lake.tarn("table", "verify", "ns.added", "--all")
     assert lake.as_iceberg("added").to_pylist() == 2 * times.to_pylist()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rules of docs/guides/access-control.md as a program, without indexes. It knows no server."""
+"""The rules of docs/reference/privileges.md as a program, without indexes. It knows no server."""
 
 import dataclasses
 import functools

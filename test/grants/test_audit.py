@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records of docs/guides/audit-log.md, and their chain."""
+"""The records of docs/reference/audit-records.md, and their chain."""
 
 import hashlib
 import json

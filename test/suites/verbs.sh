@@ -30,7 +30,8 @@ start_node "$folder/data" --worker off --maintenance off --verify-metadata-files
     --warehouse "prod=$folder/prod" --warehouse "lake=$folder/lake" --default-warehouse prod
 check "a table of the default warehouse" 0 "" make_table prod shop orders
 check "a table of the other one" 0 "" make_table lake old sales
-check "protect" 0 "protects" "$TARN" protect table shop.orders
+check "protect" 0 "protected shop.orders" "$TARN" protect table shop.orders
+check "protect, as JSON" 0 '"done": "protects"' "$TARN" protect table shop.orders -o json
 check "it is protected" 4 "protected" "$TARN" table drop shop.orders --yes
 check "protect no longer" 0 "no longer" "$TARN" protect table shop.orders off
 check "undrop" 0 "dropped" "$TARN" undrop list

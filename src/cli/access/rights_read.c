@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rights_read.c - reads roles and grants from a YAML file (docs/guides/access-control.md).
+ * rights_read.c - reads roles and grants from a YAML file (docs/guides/grants-file.md).
  *
  * `tarn access apply` removes what the file does not have. So nothing in the file is skipped: an
  * unknown key, a key given twice and a second document are errors, and each names its line.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_verify.c - tarn audit verify: checks the hash chain of docs/guides/audit-log.md, on a server
- * or in a file. The first record that is kept cannot be compared with the one before it.
+ * verb_verify.c - tarn audit verify: checks the hash chain of docs/reference/audit-records.md, on a
+ * server or in a file. The first record that is kept cannot be compared with the one before it.
  */
 #include "base/hex.h"
 #include "cli/access/records.h"

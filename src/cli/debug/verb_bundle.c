@@ -70,7 +70,7 @@ static void tell(struct cli *cli, const struct bundle *bundle, const char *path,
         print_table_row(&table, cells);
     }
     (void)print_table_end(&table);
-    fprintf(cli->out, "wrote %s (%zu KiB); `tarn debug analyze %s` names the faults in it\n", path,
+    fprintf(cli->out, "wrote %s (%zu KiB); `tarn debug analyze %s` finds the faults in it\n", path,
             (bytes + 1023) / 1024, path);
 }
 

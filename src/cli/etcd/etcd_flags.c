@@ -263,7 +263,7 @@ status etcd_flags_sort_out(struct etcd_flags *flags)
 void etcd_flags_print(FILE *out)
 {
     fputs("usage: tarn etcd [FLAG...]\n\nRuns a node with etcd's flags "
-          "(docs/guides/replace-etcd.md).\n\n",
+          "(docs/reference/etcd-flags.md).\n\n",
           out);
     for (size_t i = 0; i < COUNTOF(rows); i++)
         if (rows[i].use != IGNORED)

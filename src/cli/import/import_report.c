@@ -2,6 +2,7 @@
 /*
  * import_report.c - prints the outcome of a plan, for people and for programs.
  */
+#include "base/words.h"
 #include "cli/import/import.h"
 #include "table/hudi/follow.h"
 
@@ -99,14 +100,16 @@ static void print_text_report(const struct import_run *run, const char *verb, co
     print_rows(run);
     if (run->plan->never != NULL)
         fprintf(out, "never imported: %s\n", run->plan->never);
-    fprintf(out, "%s: %zu objects", run->dry_run ? "dry run" : verb, run->plan->count);
+    fprintf(out, "%s: %zu object%s", run->dry_run ? "dry run" : verb, run->plan->count,
+            plural((int64_t)run->plan->count));
     for (size_t i = 0; i < IMPORT_OUTCOMES; i++)
         if (counts[i] > 0)
             fprintf(out, ", %zu %s", counts[i], outcome_names[i]);
-    fprintf(out, "; %zu namespaces %s", run->namespaces_made,
-            run->dry_run ? "to create" : "created");
+    fprintf(out, "; %zu namespace%s %s", run->namespaces_made,
+            plural((int64_t)run->namespaces_made), run->dry_run ? "to create" : "created");
     if (run->partitions > 0)
-        fprintf(out, "; %zu partitions", (size_t)run->partitions);
+        fprintf(out, "; %zu partition%s", (size_t)run->partitions,
+                plural((int64_t)run->partitions));
     if (run->plan->left_out > 0)
         fprintf(out, "; %zu left out", run->plan->left_out);
     fputc('\n', out);

@@ -305,7 +305,7 @@ static void write_head(struct handover *handover)
     struct buf base;
     buf_printf(
         sql,
-        "-- Flink SQL that continues where the pipeline %.*s is paused. Flink needs Kafka's\n"
+        "-- Flink SQL that goes on where the pipeline %.*s is paused. Flink needs Kafka's\n"
         "-- SQL connector, and what `tarn connect flink` names. Replace words that begin "
         "with YOUR-.\n"
         "-- Flink matches names exactly. If the messages spell a field otherwise than its\n"

@@ -3,6 +3,7 @@
  * verb_damage.c - tarn table verify and repair.
  */
 #include "base/property.h"
+#include "base/words.h"
 #include "cli/args.h"
 #include "cli/task.h"
 #include "cli/verb.h"
@@ -45,9 +46,9 @@ int cli_table_verify(struct cli *cli)
     }
     (void)fprintf(cli->out,
                   "%" PRIu64 " files of %" PRIu64 " manifests, %" PRIu64 " bytes; %" PRIu64
-                  " problems\n",
+                  " problem%s\n",
                   json_u64_or(made, "files", 0), json_u64_or(made, "manifests", 0),
-                  json_u64_or(made, "bytes", 0), problems);
+                  json_u64_or(made, "bytes", 0), problems, plural((int64_t)problems));
     return problems == 0 ? CLI_OK : CLI_FAILURE;
 }
 
@@ -112,11 +113,12 @@ static void print_losses(struct cli *cli, const struct json *found)
     if (count == 0)
         (void)fputs("the branch main has lost no file, so there is nothing to repair\n"
                     "for damage to other refs, old snapshots or a Delta log, see "
-                    "docs/guides/repair-table.md\n",
+                    "docs/reference/damage.md\n",
                     cli->out);
     else
-        (void)fprintf(cli->out, "%" PRIu64 " files with %" PRIu64 " rows are lost\n", count,
-                      json_u64_or(found, "lost-rows", 0));
+        (void)fprintf(cli->out, "%" PRIu64 " file%s with %" PRIu64 " rows %s lost\n", count,
+                      plural((int64_t)count), json_u64_or(found, "lost-rows", 0),
+                      count == 1 ? "is" : "are");
     if (property_flag(found, "revives-deleted-rows", false))
         (void)fputs("deletes are lost too: a repair brings deleted rows back\n", cli->out);
     (void)fflush(cli->out);

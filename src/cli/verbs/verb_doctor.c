@@ -288,7 +288,7 @@ static void check_secrets_key(struct doctor *doctor)
         found(doctor, PASS, "secrets key", SEEN("%s has %zu", path, keys.count), "");
     else if (config->secrets_key_file != NULL || result.code != STATUS_NOT_FOUND)
         found(doctor, FAIL_, "secrets key", SEEN("%s", diag_message(&diag, result.code)),
-              "every node of a cluster needs the same file (docs/operations/tls.md)");
+              "every node of a cluster needs the same file (docs/operations/secrets.md)");
     if (is_ok(result))
         seal_keys_forget(&keys);
 }
@@ -423,7 +423,7 @@ static void unknown_variable(void *context, const char *name)
 {
     struct doctor *doctor = context;
     found(doctor, WARN, "settings", SEEN("no setting has the variable %s", name),
-          "`tarn config show` lists all settings; docs/reference/cli.md has their variables");
+          "`tarn config show` lists all settings; docs/reference/settings.md has their variables");
 }
 
 /* What `tarn serve` checks before it opens anything. */

@@ -234,6 +234,8 @@ static int run(struct take_over *self)
     size_t count = BUF_COUNT(self->found, struct found);
     if (exit_code == CLI_OK && self->is_owned && count == 0)
         fputs("this cluster owns the warehouse, and no table is left to take over\n", cli->err);
+    else if (exit_code == CLI_OK && cli->dry_run && count == 0)
+        fputs("no table has commits in the store that the catalog does not know\n", cli->err);
     if (exit_code != CLI_OK || cli->dry_run || (self->is_owned && count == 0))
         return exit_code;
     exit_code = decide(self, &registers);

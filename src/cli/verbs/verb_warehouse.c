@@ -452,5 +452,5 @@ int cli_protect(struct cli *cli)
         return exit_code;
     return change(cli, "POST", path, path,
                   off ? STR("{\"protected\":false}") : STR("{\"protected\":true}"),
-                  off ? "no longer protects" : "protects", args->words[1]);
+                  off ? "ended the protection of" : "protected", args->words[1]);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * oidc_setting.c - the text of --oidc: NAME=ISSUER_URL,OPTION=VALUE,... for each issuer, with a
- * semicolon between issuers. docs/guides/identity-provider.md describes the options.
+ * semicolon between issuers. docs/reference/authentication.md describes the options.
  */
 #include "server/auth/oidc_internal.h"
 
@@ -17,7 +17,7 @@ enum {
 };
 
 static const char form[] =
-    "write NAME=ISSUER_URL,audience=AUDIENCE (docs/guides/identity-provider.md)";
+    "write NAME=ISSUER_URL,audience=AUDIENCE (docs/reference/authentication.md)";
 
 /* --- URLs --- */
 

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * bundle.h - what was collected from some nodes, and its form as an archive.
- * docs/operations/diagnosis.md describes the files.
+ * docs/reference/bundle-format.md describes the files.
  */
 #include "server/recorder/record.h"
 

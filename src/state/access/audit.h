@@ -2,7 +2,7 @@
 #pragma once
 /*
  * audit.h - the audit log: one record in the log entry of each change, chained by hashes.
- * docs/guides/audit-log.md has the form of a record.
+ * docs/reference/audit-records.md has the form of a record.
  */
 #include "state/access/access.h"
 

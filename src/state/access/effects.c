@@ -8,7 +8,7 @@
 #include "state/catalog/table/scan_rows.h"
 #include "table/schema/schema.h"
 
-/* `effect` is a word of docs/guides/audit-log.md; empty: the operation says it. */
+/* `effect` is a word of docs/reference/audit-records.md; empty: the operation says it. */
 static void note(struct access_context *access, const char *effect, const char *deed)
 {
     struct str detail = access->detail;

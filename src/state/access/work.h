@@ -2,7 +2,7 @@
 #pragma once
 /*
  * work.h - which privileges the effect of a task or a pipeline needs, and who may see jobs and
- * tasks, or work on them. docs/concepts/maintenance.md has the rules for users.
+ * tasks, or work on them. docs/reference/jobs.md has the rules for users.
  */
 #include "state/access/owner.h"
 #include "state/pipelines/pipelines.h"

@@ -176,7 +176,7 @@ static status check_field(const struct jobs_kind *kind, struct str name, const s
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "The input of %s has no field \"%.*s\". The nearest valid name is \"%s\"; "
-                "docs/concepts/maintenance.md lists all fields",
+                "docs/reference/task-kinds.md lists all fields",
                 kind->name, STR_ARG(str_cut(name, SHOWN_MAX)), nearest);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * prices.c - reads and stores the price sheet. docs/guides/costs.md says where tarn's own prices
+ * prices.c - reads and stores the price sheet. docs/reference/costs.md says where tarn's own prices
  * come from.
  */
 #include "state/usage/prices.h"

@@ -125,7 +125,7 @@ static status lacks_commits(int32_t code, int64_t before, struct diag *diag)
     return diag_fail(
         diag, code, __FILE__, __LINE__,
         "the Delta log lacks commits before version %" PRId64 ", and a checkpoint that "
-        "replaces them. Restore the checkpoint or the commits, or see docs/guides/repair-table.md",
+        "replaces them. Restore the checkpoint or the commits, or see docs/reference/damage.md",
         before);
 }
 

@@ -81,7 +81,7 @@ static status name_surplus(void *context, const struct delta_action *add, struct
         return OK;
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "the two formats have different data files: only the Delta log has %.*s. "
-                "docs/guides/repair-table.md lists the causes and their repairs",
+                "docs/reference/damage.md lists the causes and their repairs",
                 STR_ARG(str_cut(json_text(add->body, "path"), 300)));
 }
 
@@ -105,7 +105,7 @@ status delta_tally_check(struct foreign_store *store, const struct delta_segment
         TRY(delta_replay(segment, &search, diag));
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "Delta version %" PRId64 " and its Iceberg snapshot have different %s (%" PRId64
-                " and %" PRId64 "). docs/guides/repair-table.md lists the causes and their repairs",
+                " and %" PRId64 "). docs/reference/damage.md lists the causes and their repairs",
                 segment->version, has_same_files ? "deleted rows" : "data files",
                 has_same_files ? log.deleted_rows : log.files,
                 has_same_files ? snapshot->deleted_rows : snapshot->files);

@@ -167,7 +167,7 @@ static status tidy_all(struct tidy *tidy, struct diag *diag)
     if (segment.version < 0)
         return FAIL(diag, NOT_FOUND,
                     "the Delta log of %.*s has neither a checkpoint nor its first commit; see "
-                    "docs/guides/repair-table.md",
+                    "docs/reference/damage.md",
                     STR_ARG(str_cut(store->location, 300)));
     /* A checkpoint would make the loss final, and hide it. */
     TRY(delta_check_whole(store, segment.checkpoint.version + 1, segment.version, diag));

@@ -252,7 +252,7 @@ static status take_file(void *context, const struct foreign_entry *entry, struct
     if (str_find(entry->name, '/') >= 0 && !listing->is_recursive)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "the file %.*s is in a further folder, which only some engines read. Move it "
-                    "up, or see docs/guides/adopt-hive-table.md",
+                    "up, or see docs/reference/hive-adoption.md",
                     STR_ARG(str_cut(key, 300)));
     listing->file_count++;
     return foreign_snapshot_add(

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * gpu_layout.h - whether a Parquet file suits a reader on a GPU (docs/guides/gpus.md).
+ * gpu_layout.h - whether a Parquet file suits a reader on a GPU (docs/reference/gpus.md).
  *
  * Such a reader decodes each page with one block of threads, and a row group at a time. So it needs
  * many small pages in large row groups.

@@ -147,7 +147,7 @@ const char *rows__advice(const struct rows_node *node, const struct json_item *i
     if (is_bytes(node->sent))
         return ", which is bytes in base64";
     if (rows__is_time(kind) && kind != SCHEMA_DATE && is_number)
-        return "; say in \"time-unit\" what its numbers count";
+        return "; give the unit of its numbers in \"time-unit\" (--time-unit)";
     if (kind == SCHEMA_TIME && item->kind == JSON_STRING)
         return "; a time that is not within a day needs a string column";
     if (kind == SCHEMA_DATE && item->kind == JSON_STRING && item->text.size == strlen("2024-02"))

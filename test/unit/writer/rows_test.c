@@ -626,7 +626,7 @@ static void test_numbers_count_the_unit_that_is_set(void **state)
 {
     struct world *w = *state;
     const struct shape seconds = {.unit = ROWS_SECONDS}, nanos = {.unit = ROWS_NANOSECONDS};
-    has(stored(w, (struct shape){0}, "timestamp", "1704103200"), "say in 'time-unit'");
+    has(stored(w, (struct shape){0}, "timestamp", "1704103200"), "its numbers in 'time-unit'");
     has(stored(w, seconds, "timestamp", "1704103200.25"), "'2024-01-01T10:00:00.250000'");
     has(stored(w, seconds, "timestamp", "'-1'"), "'1969-12-31T23:59:59.000000'");
     has(stored(w, seconds, "timestamp", "1704103200000"), "cannot take");

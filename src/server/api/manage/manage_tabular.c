@@ -79,7 +79,8 @@ static status target_id(struct catalog_context *context, const struct catalog_wa
     TRY(json_need_str(target, "id", "a target", context->diag, &id));
     if (!manage__id_parse(id, &of, out) || of != warehouse->id)
         return FAIL(context->diag, NOT_FOUND,
-                    "No dropped table or view of this warehouse has this id");
+                    "No dropped table or view of this warehouse has this id; `tarn undrop list` "
+                    "shows the ids");
     return OK;
 }
 

@@ -228,7 +228,7 @@ static status check_location(struct manage_call *call)
         return OK;
     return FAIL(&call->diag, ILLEGAL_ARGUMENT,
                 "a warehouse on the servers' disks must be below %.*s; --warehouse-root sets "
-                "another folder, and --warehouse any",
+                "another folder, and `tarn serve --warehouse` accepts any folder",
                 STR_ARG(root));
 }
 

@@ -15,16 +15,16 @@ security:
 "tags":
   - {"name": "The server", "description": "See docs/reference/conditions.md."}
   - {"name": "Warehouses", "description": "See docs/reference/iceberg.md."}
-  - {"name": "Deletion", "description": "See docs/concepts/deletion.md."}
+  - {"name": "Deletion", "description": "See docs/reference/deletion.md."}
   - {"name": "Tables", "description": "See docs/reference/iceberg.md."}
-  - {"name": "Webhooks", "description": "See docs/guides/change-feed.md."}
+  - {"name": "Webhooks", "description": "See docs/guides/webhooks.md."}
   - {"name": "Pipelines", "description": "See docs/reference/pipeline-api.md."}
-  - {"name": "Costs", "description": "See docs/guides/costs.md."}
-  - {"name": "Jobs", "description": "See docs/concepts/maintenance.md."}
-  - {"name": "Workers", "description": "See docs/guides/custom-worker.md."}
+  - {"name": "Costs", "description": "See docs/reference/costs.md."}
+  - {"name": "Jobs", "description": "See docs/reference/jobs.md."}
+  - {"name": "Workers", "description": "See docs/reference/worker-protocol.md."}
   - {"name": "Access", "description": "See docs/reference/access-api.md."}
   - {"name": "Polaris catalogs", "description": "See docs/reference/iceberg.md."}
-  - {"name": "Policies", "description": "See docs/concepts/maintenance.md."}
+  - {"name": "Policies", "description": "See docs/guides/policies.md."}
 "paths":
   "/management/v1/info":
     "get":
@@ -1481,7 +1481,7 @@ components:
       properties:
         changes: {"type": "array", "items": {"$ref": "#/components/schemas/AccessChange"}, "description": "Give at most 10,000 changes, and at most 100 of drop-role and revoke-all."}
         dry-run: {"type": "boolean"}
-        as-written: {"type": "boolean", "description": "True accepts subjects that look like mistakes; see docs/guides/tokens.md."}
+        as-written: {"type": "boolean", "description": "True accepts subjects that look like mistakes; see docs/reference/privileges.md."}
     AccessExplanation:
       "type": "object"
       description: "A decision, with the statements that led to it."
@@ -1629,7 +1629,7 @@ components:
         records: {"type": "array", "items": {"$ref": "#/components/schemas/AuditRecord"}}
     AuditRecord:
       "type": "object"
-      description: "A change or a refusal; docs/guides/audit-log.md explains the fields."
+      description: "A change or a refusal; docs/reference/audit-records.md explains the fields."
       additionalProperties: true
       required: ["sequence", "index", "time", "operation", "previous", "hash", "outcome"]
       properties:
@@ -1709,7 +1709,7 @@ components:
       additionalProperties: true
       properties:
         storageType: {"type": "string", "description": "It follows from the location, so a request's value is ignored."}
-        allowedLocations: {"type": "array", "items": {"type": "string"}, "description": "Tables always lie below the base location, so a request's value is ignored."}
+        allowedLocations: {"type": "array", "items": {"type": "string"}, "description": "Tables are always below the base location, so a request's value is ignored."}
         region: {"type": "string"}
         endpoint: {"type": "string"}
         roleArn: {"type": "string"}
@@ -2260,7 +2260,7 @@ components:
       properties:
         "name": {"type": "string"}
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/reference/task-kinds.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -2291,7 +2291,7 @@ components:
       properties:
         "name": {"type": "string"}
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/reference/task-kinds.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -2926,7 +2926,7 @@ components:
       properties:
         "id": {"type": "integer", "format": "int64"}
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/reference/task-kinds.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -3215,7 +3215,7 @@ components:
         "url": {"type": "string"}
         filter: {"allOf": [{"$ref": "#/components/schemas/EventFilter"}], "nullable": true}
         allow-private-endpoint: {"type": "boolean"}
-        secret: {"type": "string", "description": "It is whsec_ and base64. Without it, tarn makes a secret."}
+        secret: {"type": "string", "description": "It is whsec_ and base64. Without it, tarn generates a secret."}
     WebhookSecret:
       "type": "object"
       description: "A new webhook."
@@ -3223,15 +3223,15 @@ components:
       required: ["name"]
       properties:
         "name": {"type": "string"}
-        secret: {"type": "string", "description": "A secret that tarn has made is shown only here."}
+        secret: {"type": "string", "description": "A secret that tarn has generated is shown only here."}
     "Work":
       "type": "object"
-      description: "What a task does, and which worker may do it; docs/guides/custom-worker.md explains the fields."
+      description: "What a task does, and which worker may do it; docs/reference/worker-protocol.md explains the fields."
       additionalProperties: true
       required: ["kind"]
       properties:
         "kind": {"type": "string"}
-        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/concepts/maintenance.md says."}
+        "queue": {"type": "string", "description": "tarn's own kinds need the queue tables or catalog, as docs/reference/task-kinds.md says."}
         "input": {}
         tenant: {"type": "string"}
         unique: {"type": "string", "description": "Only one unfinished task may have this name."}
@@ -3251,7 +3251,7 @@ components:
         labels: {"type": "object", "additionalProperties": {"type": "string"}}
         capacity: {"$ref": "#/components/schemas/Resources"}
         lease-ms: {"type": "integer", "format": "int64"}
-        topology: {"description": "It describes the GPUs and their links; see docs/guides/gpus.md."}
+        topology: {"description": "It describes the GPUs and their links; see docs/reference/gpus.md."}
         session: {"type": "integer", "format": "int64"}
         lease-until-ms: {"type": "integer", "format": "int64"}
         running: {"type": "integer", "format": "int64"}
@@ -3280,4 +3280,4 @@ components:
         labels: {"type": "object", "additionalProperties": {"type": "string"}}
         capacity: {"$ref": "#/components/schemas/Resources"}
         lease-ms: {"type": "integer", "format": "int64"}
-        topology: {"description": "It describes the GPUs and their links; see docs/guides/gpus.md."}
+        topology: {"description": "It describes the GPUs and their links; see docs/reference/gpus.md."}

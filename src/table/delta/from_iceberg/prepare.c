@@ -98,7 +98,7 @@ static status check_release(struct delta_job *job)
     if (listing.newest < written)
         return FAIL(job->diag, ILLEGAL_ARGUMENT,
                     "the log has lost commits. `tarn table verify` says what is missing, and "
-                    "docs/guides/repair-table.md says how to restore or rebuild the log");
+                    "docs/reference/damage.md says how to restore or rebuild the log");
     TRY(delta_check_whole(job->store, delta_segment_in(&listing, written).checkpoint.version + 1,
                           written, job->diag));
     return check_same_files(job, &listing);
