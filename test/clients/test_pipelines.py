@@ -269,6 +269,31 @@ def test_rewind(target: Target) -> None:
 
 
 @alone
+def test_a_dropped_table_is_not_recreated_unasked(target: Target) -> None:
+    ask(target, "POST", "/warehouse/lake/delete-profile",
+        {"delete-profile": {"type": "soft", "expiration-seconds": 3600}})
+    worker = running(target)
+    written = worker.commit(5, 10)
+    assert target.v1("DELETE", TABLES + "/clicks").status == 204
+    assert_error(worker.create(), *FENCED, "dropped or renamed")
+    assert target.v1("GET", TABLES + "/clicks").status == 404
+    assert shown(target)["question"]["kind"] == "table-changed"
+
+    dropped, = ask(target, "GET", "/warehouse/lake/deleted-tabulars")["tabulars"]
+    assert manage(target, "POST", "/warehouse/lake/deleted-tabulars/undrop",
+                  {"targets": [{"type": "table", "id": dropped["id"]}]}).status // 100 == 2
+    ask(target, "POST", P + "/clicks/resume", {"from": "same"})
+    assert head(target) == written
+    worker = Reader(target)
+    worker.commit(10, 20)
+
+    assert target.v1("DELETE", TABLES + "/clicks").status == 204
+    assert_error(worker.create(), *FENCED, "dropped or renamed")
+    ask(target, "POST", P + "/clicks/resume", {"from": "same"})
+    assert Reader(target).create().status == 200, "its owner has accepted the loss"
+
+
+@alone
 def test_its_tasks_end_only_with_it(target: Target) -> None:
     ask(target, "POST", P, CLICKS, status=201)
     assert "no worker" in shown(target)["problem"]

@@ -120,8 +120,9 @@ static void propose_answers(struct cli *cli, FILE *file, struct str name, struct
     if (str_is(kind, "table-changed"))
         fprintf(file,
                 "  tarn pipeline rewind %.*s --to-snapshot ID%s  # after a rollback: read the lost "
-                "rows again\n",
-                STR_ARG(name), flag);
+                "rows again\n"
+                "  tarn undrop list%s  # after a drop: restore the table first, and answer same\n",
+                STR_ARG(name), flag, flag);
     for (const struct pipelines_answer *at = NULL; (at = pipelines_next_answer(kind, at)) != NULL;)
         fprintf(file, "  tarn pipeline resume %.*s --from %s%s  # %s\n", STR_ARG(name), at->from,
                 flag, at->effect);

@@ -25,6 +25,7 @@ struct commit {
     uint64_t replayed, oldest_ms;
     struct pipelines_change changes[PIPELINE_TABLES_MAX + 1]; /* one more for rejected messages */
     size_t change_count;
+    struct str created; /* the table that the request creates; may be empty */
 };
 
 /* --- the writer --- */
@@ -106,6 +107,7 @@ static status check_create(struct commit *commit, const struct catalog_request *
     struct catalog_ident table = request->ident;
     TRY(json_need_str(request->body, "name", "a new table", diag, &table.name));
     TRY(check_table(commit, request, &table));
+    commit->created = table.name;
     if (definition->creates || str_eq(table.name, definition->rejected_table))
         return OK;
     return FAIL(diag, DENIED, "the pipeline %.*s creates no tables: its \"create-tables\" is false",
@@ -300,6 +302,9 @@ static status follow(struct commit *commit, const struct catalog_response *respo
 static status block_if_lost(struct commit *commit)
 {
     struct str lost = STR("");
+    /* An empty table in place of a dropped one would show its readers no rows, and no error. */
+    if (commit->created.size > 0)
+        TRY(tables__check(commit->context, commit->pipeline, commit->created, &lost));
     for (size_t i = 0; i < commit->change_count && lost.size == 0; i++)
         TRY(tables__check(commit->context, commit->pipeline, commit->changes[i].table, &lost));
     if (lost.size == 0)
