@@ -95,6 +95,18 @@ def test_the_manual_has_the_same_template(group: Group) -> None:
     expect("incomplete" not in sections["Summary"], sections["Blind spots"])
 
 
+def test_since_leaves_out_an_earlier_crash(group: Group) -> None:
+    killed = run_of([event(8700, "early.trouble")])
+    path = bundle_of(group, {"a": killed + run_of([event(8900, "late.trouble")], run=2)})
+    whole = report(group, path)
+    expect("earlier-crash (warning, over)" in whole["Cause"], whole["Cause"])
+    expect("0 ongoing, 1 over" in whole["Summary"] and "Finding" not in whole["Actions"], whole)
+    late = report(group, "--since", "2027-01-15T10:26:40Z", path)  # second 8800
+    expect([row[2] for row in rows(late["Timeline"])] == ["late.trouble"], late["Timeline"])
+    expect("earlier-crash" not in late["Cause"] + late["Detection"], late["Cause"])
+    expect("ended before 2027-01-15T10:26:40Z" in late["Summary"], late["Summary"])
+
+
 def test_a_real_incident(group: Group) -> None:
     first, second, third = group.three()
     faults.fail_a_job(first)

@@ -80,17 +80,36 @@ static struct str time_text(const struct report *report, uint64_t ms)
 
 /* --- the sections --- */
 
+/* When it ended, or 0. The analysis counts a recent crash as lasting, so that people notice it.
+ * In the story of an incident that crash is over, because its node runs again. */
+static uint64_t end_of(const struct finding *finding)
+{
+    return finding->kind == CONDITION_RESTART ? finding->since_ms : finding->until_ms;
+}
+
+static bool is_shown(const struct report *report, const struct finding *finding)
+{
+    return end_of(finding) == 0 || end_of(finding) >= report->timeline->since_ms;
+}
+
 static void put_summary(const struct report *report)
 {
     const struct analysis *analysis = report->analysis;
+    size_t ongoing = 0, over = 0;
+    for (const struct finding *at = analysis->findings; at < analysis->findings + analysis->count;
+         at++)
+        if (is_shown(report, at) && !finding_is_notice(at))
+            *(end_of(at) == 0 ? &ongoing : &over) += 1;
     put_section(report, "Summary",
                 "What broke, for whom, and how did it end? Use three sentences.");
     fprintf(report->out,
             "\n- Records collected: %.*s\n- Nodes examined: %zu of %zu\n"
             "- Findings: %zu ongoing, %zu over\n- Notices: %zu\n",
             STR_ARG(time_text(report, report->bundle->taken_ms)), analysis->examined,
-            report->bundle->count, analysis->lasting,
-            analysis->count - analysis->lasting - analysis->notices, analysis->notices);
+            report->bundle->count, ongoing, over, analysis->notices);
+    if (report->timeline->since_ms > 0)
+        put_item(report, "Left out: everything that ended before ",
+                 time_text(report, report->timeline->since_ms));
     if (report->timeline->blind_spots.size > 0 || analysis->examined < report->bundle->count)
         fputs("- This draft is incomplete: see [Blind spots](#blind-spots).\n", report->out);
 }
@@ -100,14 +119,14 @@ static void put_finding(const struct report *report, size_t at)
     const struct finding *finding = &report->analysis->findings[at];
     const struct condition_facts *facts = condition_facts(finding->kind);
     fprintf(report->out, "\n### Finding %zu: %s (%s, %s)\n\n", at + 1, facts->name,
-            condition_severity_name(facts->severity), finding->until_ms == 0 ? "ongoing" : "over");
+            condition_severity_name(facts->severity), end_of(finding) == 0 ? "ongoing" : "over");
     put_item(report, "What: ", finding->summary);
     put_item(report, "Since: ", time_text(report, finding->since_ms));
     if (finding->until_ms != 0)
         put_item(report, "Until: ", time_text(report, finding->until_ms));
     for (size_t i = 0; i < finding->evidence_count; i++)
         put_item(report, "Evidence: ", finding->evidence[i]);
-    if (finding->cause != NULL)
+    if (finding->cause != NULL && is_shown(report, finding->cause))
         fprintf(report->out, "- This may be a symptom of finding %td.\n",
                 finding->cause - report->analysis->findings + 1);
     fprintf(report->out, "- Runbook: [%s](docs/%s)\n", facts->name, finding_page(finding));
@@ -121,7 +140,8 @@ static void put_cause(const struct report *report)
               : "\nThe findings are what the nodes observed. They do not prove a cause.\n",
           report->out);
     for (size_t i = 0; i < report->analysis->count; i++)
-        put_finding(report, i);
+        if (is_shown(report, &report->analysis->findings[i]))
+            put_finding(report, i);
 }
 
 static void put_detection(const struct report *report)
@@ -131,7 +151,8 @@ static void put_detection(const struct report *report)
     put_section(report, "Detection",
                 "Who or what noticed the incident, and when? Did an alert fire?");
     for (size_t i = 0; i < report->analysis->count; i++)
-        if (!finding_is_notice(&all[i]) && (first == NULL || all[i].since_ms < first->since_ms))
+        if (is_shown(report, &all[i]) && !finding_is_notice(&all[i]) &&
+            (first == NULL || all[i].since_ms < first->since_ms))
             first = &all[i];
     if (first != NULL)
         fprintf(report->out, "\nThe earliest finding is number %td (%s). It began at %.*s.\n",
@@ -164,8 +185,9 @@ static void put_actions(const struct report *report)
                 "What will prevent, detect or mitigate this next time? Who does it, and by when?");
     fputs("\n| Action | Type | Assignee | Due |\n| --- | --- | --- | --- |\n", report->out);
     for (size_t i = 0; i < analysis->lasting; i++)
-        fprintf(report->out, "| Finding %zu: %.*s | repair | | |\n", i + 1,
-                STR_ARG(finding_advice(&analysis->findings[i], report->arena)));
+        if (end_of(&analysis->findings[i]) == 0)
+            fprintf(report->out, "| Finding %zu: %.*s | repair | | |\n", i + 1,
+                    STR_ARG(finding_advice(&analysis->findings[i], report->arena)));
     fputs("| (to write) | prevent | | |\n", report->out);
 }
 
@@ -210,6 +232,8 @@ static void put_blind_spots(const struct report *report)
           "- Workers, query engines and object stores have no recorder: see their own logs.\n"
           "- Except for crashes, findings cover only each node's last run. The timeline covers all "
           "runs.\n"
+          "- A fault that came back has one finding, for its last episode. The timeline has all "
+          "episodes.\n"
           "- Each time comes from the clock of the node that recorded it.\n",
           report->out);
 }

@@ -114,6 +114,8 @@ static void add_row(struct walk *walk, const struct record *record, enum timelin
                     struct str event, uint64_t identity, struct str text)
 {
     struct timeline *timeline = walk->timeline;
+    if (ms_of(record) < timeline->since_ms)
+        return;
     uint64_t key = hash128(event, identity).low;
     struct timeline_row *before = row_repeated(walk, key, ms_of(record));
     if (before != NULL && before->rows_ahead == 0) {
@@ -375,10 +377,11 @@ static void tell_absent_members(struct walk *walk, const struct bundle *bundle)
     }
 }
 
-status timeline_make(const struct bundle *bundle, struct arena *arena, struct diag *diag,
-                     struct timeline *out)
+status timeline_make(const struct bundle *bundle, uint64_t since_ms, struct arena *arena,
+                     struct diag *diag, struct timeline *out)
 {
-    struct timeline timeline = {.rows = arena_alloc(arena, ROWS_HELD_MAX * sizeof(*out->rows))};
+    struct timeline timeline = {.rows = arena_alloc(arena, ROWS_HELD_MAX * sizeof(*out->rows)),
+                                .since_ms = since_ms};
     struct walk *walk = &(struct walk){.timeline = &timeline, .arena = arena};
     if (timeline.rows == NULL)
         return NO_MEMORY(diag);

@@ -29,11 +29,12 @@ struct timeline_row {
 struct timeline {
     struct timeline_row *rows; /* oldest first */
     size_t count;
+    uint64_t since_ms;      /* older records have no row */
     struct buf blind_spots; /* of struct str: a sentence for each thing that this bundle lacks */
 };
 
 /* The bundle may hold anything. The result lives in the arena and borrows from it. NOMEM. */
-status timeline_make(const struct bundle *bundle, struct arena *arena, struct diag *diag,
-                     struct timeline *out);
+status timeline_make(const struct bundle *bundle, uint64_t since_ms, struct arena *arena,
+                     struct diag *diag, struct timeline *out);
 /* 2027-01-31T00:00:00.000Z, for any number. */
 struct str timeline_time(struct arena *arena, uint64_t ms);

@@ -143,18 +143,23 @@ int cli_debug_analyze(struct cli *cli)
     struct bundle *bundle = NULL;
     struct analysis analysis;
     struct timeline timeline = {.count = 0};
-    uint64_t stuck_after_ms = STUCK_AFTER_MS;
+    uint64_t stuck_after_ms = STUCK_AFTER_MS, since_ms = 0;
     if (stuck_after != NULL &&
         (!settings_duration_ms(stuck_after, &stuck_after_ms) || stuck_after_ms == 0))
         return print_problem(cli, CLI_USAGE, "--stuck-after takes a time such as 90s or 10m", NULL,
                              NULL);
+    if (args_has(cli->args, "since") && !args_has(cli->args, "report"))
+        return print_problem(cli, CLI_USAGE, "--since limits a report", NULL, "add --report");
+    status result = moment_of_flag(cli, "since", true, &diag, &since_ms);
+    if (!is_ok(result))
+        return print_status(cli, result, &diag, NULL);
     int exit_code = collect(cli, false, &bundle);
     if (exit_code != CLI_OK)
         return exit_code;
     const struct history_options options = {.stuck_after_s = (double)stuck_after_ms / 1000};
-    status result = analysis_make(bundle, &options, cli->arena, &diag, &analysis);
+    result = analysis_make(bundle, &options, cli->arena, &diag, &analysis);
     if (is_ok(result) && (cli->format == CLI_JSON || args_has(cli->args, "report")))
-        result = timeline_make(bundle, cli->arena, &diag, &timeline);
+        result = timeline_make(bundle, since_ms, cli->arena, &diag, &timeline);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
     exit_code = analysis.count > 0 ? CLI_OK : collect_need_any(cli, bundle);
