@@ -79,3 +79,9 @@ def test_stored_secrets_follow_no_other_server(lab: Lab) -> None:
     admin.ok("PUT", P + "/p", made | {"brokers": "127.0.0.1:2"} | secrets)
     admin.ok("PUT", P + "/p", made | {"secrets": {}})
     admin.ok("PUT", P + "/p", made | {"brokers": "127.0.0.1:3"})
+
+
+def test_a_private_broker_needs_an_administrator(lab: Lab) -> None:
+    owner = lab.shop("--worker", "off").user("etl", "own", on("warehouse"))
+    made = {"name": "p", "topics": ["c"], "table": "clicks", "namespace": ["shop"]}
+    owner.lacks("a private address", "POST", P, made | {"brokers": "127.0.0.1:1"})

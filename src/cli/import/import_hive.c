@@ -90,8 +90,9 @@ static status add_gone(struct import_run *run, struct id_set *known, struct diag
             continue;
         TRY(name_parse(plan->arena, own.items[i].source, diag, &name));
         TRY(import_add_other(plan, own.items[i].kind_name, &name, IMPORT_GONE,
-                             STR("the Metastore does not have it; if it was dropped or renamed "
-                                 "there, drop it in tarn without its files"),
+                             STR("the Metastore does not have it; keep it if it was created in "
+                                 "tarn, and drop it without its files only if it was dropped or "
+                                 "renamed in the Metastore"),
                              diag));
     }
     return OK;

@@ -48,6 +48,19 @@ status manage__as_owner(struct manage_call *call, const struct jobs_owner *owner
     return result;
 }
 
+/* The rule's own refusal would not say why an owner of the warehouse needs more. */
+static status check_private(struct manage_call *call, bool is_private)
+{
+    struct diag *diag = call->access->catalog.diag;
+    status result = is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+    if (result.code != STATUS_DENIED)
+        return result;
+    struct diag why = *diag;
+    diag_reset(diag);
+    return FAIL(diag, DENIED, "%s. Only an administrator may point tarn at a private address",
+                diag_message(&why, result.code));
+}
+
 /* What the column `more` of a rule says, unless it needs the route's own parser. */
 static status check_more(struct manage_call *call)
 {
@@ -55,11 +68,9 @@ static status check_more(struct manage_call *call)
     switch ((int)call->route->rule) {
     case RULE_WEBHOOK_CREATE:
         (void)json_as_bool(json_get(call->body, "allow-private-endpoint"), &is_private);
-        return is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+        return check_private(call, is_private);
     case RULE_PIPELINE_CREATE:
-    case RULE_PIPELINE_REPLACE:
-        is_private = manage__pipeline_is_private(call);
-        return is_private ? access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_OWN) : OK;
+    case RULE_PIPELINE_REPLACE: return check_private(call, manage__pipeline_is_private(call));
     case RULE_PIPELINE_REPORT: return access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_WORK);
     default: return OK;
     }
