@@ -70,7 +70,7 @@ def _furnish(folder: Path, tarn: str) -> dict[str, str]:
     kept = {name: value for name, value in os.environ.items()
             if name in ("JAVA_HOME", "LD_LIBRARY_PATH", "TARN_DUCKDB", "TARN_KAFKA_JARS")}
     return {**kept, "PATH": ":".join(map(str, path)), "HOME": str(folder), "TMPDIR": str(folder),
-            "LANG": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1", "DOCS_ROOT": str(ROOT),
+            "LANG": "C.UTF-8", "DOCS_ROOT": str(ROOT),
             "TZ": "UTC", "AWS_EC2_METADATA_DISABLED": "true",
             "TARN_ELECTION_TIMEOUT": "2s"}  # as STEADY_LEADER in support/node.py
 

@@ -23,6 +23,7 @@ KAFKA = Path(os.environ.get("TARN_KAFKA_JARS", runner.ROOT / "build" / "kafka"))
 PROGRAMS = [("etcdctl ", Path(shutil.which("etcdctl") or "/none"), "etcd"),
             ("given_kafka", KAFKA / "fetched.xml", "kafka"),
             ("given_s3", runner.ROOT / "build/minio/bin/minio", "production"),
+            ("given_spark_home", runner.ROOT / ".cache/engines/spark", "spark"),
             ("spark-sql", runner.ROOT / ".cache/engines/spark_delta", "spark")]
 
 

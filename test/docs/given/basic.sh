@@ -113,3 +113,12 @@ given_cluster() {
     done
     for n in 1 2 3; do given_eventually curl "http://127.0.0.1:8${n}82/readyz"; done
 }
+
+# The environment of a machine that has Spark with Iceberg's runtime.
+given_spark_home() {
+    local spark=$DOCS_ROOT/.cache/engines/spark java
+    java=$(PYTHONPATH=$DOCS_ROOT/test/support python -c 'import jvm; print(*jvm.QUICK)')
+    export SPARK_HOME=$spark/python/pyspark PYTHONPATH=$spark/python SPARK_LOCAL_IP=127.0.0.1 \
+        PYSPARK_SUBMIT_ARGS="--master local[1] --driver-class-path '$spark/jars/*' \
+            --driver-java-options '$java' --conf spark.ui.enabled=false pyspark-shell"
+}
