@@ -14,10 +14,10 @@ import types
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / each) for each in ("test/support", "test/cluster", "test/console")]
 
-import runner
-from browser import Browser
-from node import TARN
-from waiting import until
+import runner  # noqa: E402
+from browser import Browser  # noqa: E402
+from node import TARN  # noqa: E402
+from waiting import until  # noqa: E402
 
 
 class Quiet(http.server.SimpleHTTPRequestHandler):

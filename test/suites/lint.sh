@@ -53,11 +53,11 @@ check_shell() { shell_scripts | xargs -r shellcheck --external-sources; }
 # The folders' programs have modules of the same names, so each folder is checked by itself.
 check_types() {
     wrong=0
-    for package in tools tools/reference tools/setup contrib bench bench/append bench/cluster \
-        bench/compact bench/gc bench/plan bench/ingest bench/revocation bench/tracing demo \
-        deploy/monitoring packaging test test/support test/console test/diagnosis test/grants \
-        test/identity test/kubernetes test/login test/monitoring test/packages test/released \
-        test/streams test/tracing; do
+    for package in tools tools/reference tools/setup tools/site contrib bench bench/append \
+        bench/cluster bench/compact bench/gc bench/plan bench/ingest bench/revocation \
+        bench/tracing demo deploy/monitoring packaging test test/support test/console \
+        test/diagnosis test/grants test/identity test/kubernetes test/login test/monitoring \
+        test/packages test/released test/streams test/tracing; do
         strict=
         case $package in
         tools | contrib) strict=--check-untyped-defs ;;

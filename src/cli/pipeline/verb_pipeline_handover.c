@@ -303,21 +303,20 @@ static void write_head(struct handover *handover)
     struct name namespace = client_levels(d->namespace);
     struct buf *sql = &handover->sql;
     struct buf base;
-    buf_printf(
-        sql,
-        "-- Flink SQL that goes on where the pipeline %.*s is paused. Flink needs Kafka's\n"
-        "-- SQL connector, and what `tarn connect flink` names. Replace words that begin "
-        "with YOUR-.\n"
-        "-- Flink matches names exactly. If the messages spell a field otherwise than its\n"
-        "-- column, give the source table the field's name, or the column is NULL.\n"
-        "-- Start it once; later, only from a savepoint or a checkpoint.\n"
-        "-- The way back: stop the job with a savepoint, read the offsets of the consumer "
-        "group\n-- flink-%.*s, and give them to\n"
-        "--   tarn pipeline resume %.*s --offsets TOPIC:PARTITION=OFFSET,...%s\n"
-        "SET 'execution.checkpointing.interval' = '%" PRIu64 " ms';\n"
-        "CREATE CATALOG lake WITH (\n  'type' = 'iceberg'",
-        STR_ARG(d->name), STR_ARG(d->name), STR_ARG(d->name),
-        pipeline__warehouse_flag(handover->cli), d->freshness_ms);
+    buf_printf(sql,
+               "-- Flink SQL that goes on where the pipeline %.*s is paused. Flink needs Kafka's\n"
+               "-- SQL connector, and what `tarn connect flink` names. Replace words that begin "
+               "with YOUR-.\n"
+               "-- Flink matches names exactly. If the messages spell a field otherwise than its\n"
+               "-- column, give the source table the field's name, or the column is NULL.\n"
+               "-- Start it once; later, only from a savepoint or a checkpoint.\n"
+               "-- The way back: stop the job with a savepoint, read the offsets of the consumer "
+               "group\n-- flink-%.*s, and give them to\n"
+               "--   tarn pipeline resume %.*s --offsets TOPIC:PARTITION=OFFSET,...%s\n"
+               "SET 'execution.checkpointing.interval' = '%" PRIu64 " ms';\n"
+               "CREATE CATALOG lake WITH (\n  'type' = 'iceberg'",
+               STR_ARG(d->name), STR_ARG(d->name), STR_ARG(d->name),
+               pipeline__warehouse_flag(handover->cli), d->freshness_ms);
     write_option(sql, "catalog-type", STR("rest"));
     write_option(sql, "uri", str_from(client_uri(handover->cli)));
     write_option(sql, "warehouse", str_from(handover->warehouse));

@@ -40,7 +40,7 @@ static const char *const words[WORDS] = {
 /* clang-format off */
 #define JAVA_TLS(c)                                                                                \
     c "@IF_FILES@ For TLS, run this first in the shell that starts the engine:\n"                  \
-    c "@IF_CA@   cat \"${JAVA_HOME:?}/lib/security/cacerts\" > tarn-trust\n"                           \
+    c "@IF_CA@   cat \"${JAVA_HOME:?}/lib/security/cacerts\" > tarn-trust\n"                       \
     c "   keytool -importcert -noprompt -alias tarn -file '@CA@' -keystore tarn-trust"             \
       " -storepass changeit\n"                                                                     \
     c "@IF_CA@   export JAVA_TOOL_OPTIONS=\"$JAVA_TOOL_OPTIONS"                                    \
