@@ -33,7 +33,7 @@ check "a table of the other one" 0 "" make_table lake old sales
 check "protect" 0 "protected shop.orders" "$TARN" protect table shop.orders
 check "protect, as JSON" 0 '"done": "protects"' "$TARN" protect table shop.orders -o json
 check "it is protected" 4 "protected" "$TARN" table drop shop.orders --yes
-check "protect no longer" 0 "no longer" "$TARN" protect table shop.orders off
+check "protect no longer" 0 "ended the protection of" "$TARN" protect table shop.orders off
 check "undrop" 0 "dropped" "$TARN" undrop list
 check "webhook create" 0 '"secret"' "$TARN" webhook create hook https://example.com/x
 check "webhook ls" 0 "hook" "$TARN" webhook list --warehouse prod
