@@ -39,3 +39,18 @@ def first_missing(shown: str, printed: str, numbers_vary: bool = False) -> int |
         if not any(pattern.fullmatch(each) for each in lines):
             return index
     return None
+
+
+def first_unshown(shown: str, printed: str, numbers_vary: bool = False) -> str | None:
+    """The first printed line that the page lacks, unless a line `…` says that it omits some."""
+    lines = [line for line in shown.splitlines() if line.strip()]
+    patterns = [_pattern(line, numbers_vary) for line in lines]
+    if any(OMITTED.fullmatch(line.strip()) for line in lines):
+        return None
+    for line in filter(str.strip, printed.splitlines()):
+        fitting = next((each for each in patterns if each.fullmatch(_plain(line, numbers_vary))),
+                       None)
+        if fitting is None:
+            return line
+        patterns.remove(fitting)  # so that a duplicated row is noticed
+    return None

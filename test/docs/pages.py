@@ -38,7 +38,6 @@ class Block:
     endless: bool = False
     engine: str | None = None  # in which its SQL runs
     numbers_vary: bool = False
-    is_given: bool = False  # a mark that calls a function of given/, and that readers do not see
     output_of: "Block | None" = None
 
     @property
@@ -82,7 +81,7 @@ def blocks(page: str, text: str) -> list[Block]:
         elif MARK.fullmatch(above):
             raise PageError(page, number - 1, "a mark must stand directly above its block")
         elif given := GIVEN.fullmatch(line):
-            found.append(Block(number, "sh", f"given_{given[1]}\n", is_given=True))
+            found.append(Block(number, "sh", f"given_{given[1]}\n"))
         elif re.match(r" *<!-- *(not run|test)\b", line) and not MARK.fullmatch(line):
             raise PageError(page, number, "an unknown mark: see test/docs/README.md")
         elif line.startswith("    ") and not above.strip():

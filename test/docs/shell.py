@@ -17,7 +17,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from outputs import first_missing
+from outputs import first_missing, first_unshown
 from pages import PageError, blocks, commands
 
 HERE = Path(__file__).resolve().parent
@@ -76,7 +76,8 @@ def _furnish(folder: Path, tarn: str) -> dict[str, str]:
 
 
 def check_outputs(page: str, text: str, printed: str) -> None:
-    """Raises PageError for the first line of output that the page shows, but nothing printed."""
+    """Raises PageError for the first line of output that the page shows, but nothing printed,
+    and for a row of a query that the page does not show."""
     parts = re.split(rf"(?m)^{BLOCK_BEGINS}(\d+)$", printed)
     by_line = dict(zip(map(int, parts[1::2]), parts[2::2]))
     for block in blocks(page, text):
@@ -86,6 +87,11 @@ def check_outputs(page: str, text: str, printed: str) -> None:
         if (index := first_missing(block.text, actual, block.numbers_vary)) is not None:
             raise PageError(page, block.line + index,
                             f"this line was not printed. The output was:{actual[:6000]}")
+        # A row that should be gone would otherwise count as a line that the page leaves out.
+        command, _, rows = actual.rpartition("\n$ ")[2].partition("\n")
+        if re.search(r"^docs_sql |\btable preview ", command) and (
+                row := first_unshown(block.text, rows, block.numbers_vary)):
+            raise PageError(page, block.line, f"the query also printed: {row}")
 
 
 def run(page: str, text: str, tarn: str, patience_s: float = PATIENCE_S) -> str:

@@ -109,6 +109,8 @@ MISTAKES = {
     "another order": (sh("seq 2") + "```text\n2\n1\n```\n", "7: this line was not"),
     "an earlier block's output": (sh("echo a") + sh("true") + "```text\na\n```\n", "10: this"),
     "SQL without an engine": ("```sql\nSELECT 1;\n```\n", "1: SQL, and only SQL"),
+    "a further row": (sh("echo 1; echo 2 # tarn table preview t") + "```text\n1\n```\n",
+                      "6: the query also printed: 2"),
     "wrong SQL": ("<!-- test: in duckdb -->\n```sql\nSELECT 1; SELECT x;\n```\n", "3: ended"),
     "a stray mark": ("<!-- not run: why -->\n\n", "1: a mark must stand"),
 }
