@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * copy.h - copies the difference between a table and its copy, and describes it for the catalog.
+ *
+ * Copying a table, moving it and replicating a warehouse all use this. The source may belong to
+ * another cluster than the copy. Nothing here commits.
+ */
+#include "base/id_set.h"
+#include "io/object_store/transfer.h"
+#include "table/relocate/relocate.h"
+#include "worker/task.h"
+
+struct copy_options {
+    bool is_dry_run;           /* It counts what is missing, and writes nothing. */
+    bool reads_back;           /* as in struct transfer */
+    uint64_t bytes_per_second; /* 0: no limit */
+    /* The bucket replicates its objects by itself. A data file inside the table's folder that has
+     * not arrived is then not copied, and the copy fails with UNAVAILABLE. */
+    bool awaits_files;
+    /* A part copies only the data files whose path hashes to `part`, and no metadata. */
+    uint32_t part, part_count; /* part_count 0: it is no part */
+};
+
+struct copy_counts {
+    uint64_t snapshots, manifests_read;
+    uint64_t files, bytes;             /* that were copied, or that a dry run would copy */
+    uint64_t files_found, bytes_found; /* that an earlier attempt or a part had copied */
+    uint64_t files_rewritten, bytes_rewritten;
+};
+
+/* One version of a table, as its catalog has answered. It lives in the caller's arena. */
+struct copy_version {
+    struct remote_table table; /* with all its snapshots */
+    const struct json *answer; /* the whole LoadTableResult */
+};
+
+struct table_copy {
+    /* The caller sets these. */
+    struct worker_task *task;
+    struct copy_options options;
+    struct copy_version source; /* with its store */
+    /* The copy as it is now. target.table.metadata is NULL if it does not exist yet. The store and
+     * the location are always set. */
+    struct copy_version target;
+
+    struct copy_counts counts;
+    struct relocation relocation;
+    struct transfer transfer;
+    struct copy_state *state; /* private to this folder */
+};
+
+/* copy_places.c */
+/* Loads the table that source->table names, with all its snapshots and its store. UNSUPPORTED: such
+ * a table cannot be copied. Close it with remote_table_close. */
+status copy_load_source(struct remote *remote, struct arena *arena, struct diag *diag,
+                        struct copy_version *source);
+/*
+ * Loads the table that target->table names, or finds that there is none, and opens a store that can
+ * write into its folder. A new table gets the folder `location`, and its namespace need not exist.
+ * If `location` is empty, the server chooses a folder, which is the same for each attempt.
+ */
+status copy_open_target(struct remote *remote, const struct copy_version *source,
+                        struct str location, struct arena *arena, struct diag *diag,
+                        struct copy_version *target);
+
+/* copy_files.c */
+/* Close the copy also after a failure. */
+status copy_open(struct table_copy *self, struct diag *diag);
+void copy_close(struct table_copy *self);
+/*
+ * Makes all files of the source's snapshots durable at the target. The caller may load a newer
+ * version into `source` and call it again, which then costs only the difference. NOT_FOUND: the
+ * source lacks a file, perhaps because a snapshot has expired since the load.
+ */
+status copy_files(struct table_copy *self, struct diag *diag);
+
+/* copy_commit.c. After copy_files: writes the object that catalog_copy_commit takes
+ * (state/catalog/copy/copy.h). */
+status copy_write_commit(struct table_copy *self, struct arena *arena, struct diag *diag,
+                         struct json_writer *w);
+
+/* copy_delta.c. Both do nothing for a table without a Delta log. */
+/* The last step of copy_files. */
+status copy_delta_files(struct table_copy *self, struct diag *diag);
+/* Writes the member "delta" into the open object of copy_write_commit. */
+status copy_delta_write(struct table_copy *self, struct arena *arena, struct diag *diag,
+                        struct json_writer *w);
