@@ -4,7 +4,7 @@ object_store_lib = static_library('object_store',
   'gcs_reclass.c', 'http_store.c', 'local.c', 'local_list.c', 'measured.c', 'open.c',
   'parts.c', 'profile.c', 'profile_environment.c', 's3.c', 's3_call.c', 's3_copy.c',
   's3_headers.c', 's3_list.c', 's3_parts.c', 's3_put.c', 'store_keys.c', 'tier.c',
-  'uri.c',
+  'transfer.c', 'uri.c',
   include_directories: src_inc, dependencies: [base_dep, env_dep, net_dep, cloud_dep])
 object_store_dep = declare_dependency(link_with: object_store_lib, dependencies: [base_dep,
   env_dep, net_dep, cloud_dep])
