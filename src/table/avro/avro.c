@@ -38,6 +38,7 @@ struct avro_reader {
     uint64_t left;             /* records of the block */
     uint64_t steps;            /* left for this block */
     struct avro_value *values; /* of the current record; the caller's */
+    struct avro_span *spans;   /* the same; NULL unless the file is edited */
 };
 
 static status wrong(struct diag *diag, const char *why)
@@ -195,6 +196,7 @@ static void keep_value(struct avro_reader *reader, const struct avro_plan *plan,
 static void read_value(struct avro_reader *reader, const struct avro_type *type,
                        const struct avro_plan *plan, uint32_t depth)
 {
+    const unsigned char *begin = reader->block.at;
     size_t index = 0;
     if (plan == NULL) {
         skip_value(reader, type, depth);
@@ -204,10 +206,19 @@ static void read_value(struct avro_reader *reader, const struct avro_type *type,
         return;
     if (plan->slot != AVRO_NO_SLOT) {
         keep_value(reader, plan, depth);
+        if (reader->spans != NULL)
+            reader->spans[plan->slot] =
+                (struct avro_span){begin, reader->block.at, begin, NULL, type->kind};
     } else if (type->kind == AVRO_UNION) {
         const struct avro_type *branch = read_branch(reader, type, &index);
-        if (branch != NULL)
-            read_value(reader, branch, plan->parts[index], depth + 1);
+        const struct avro_plan *inner = plan->parts[index];
+        if (branch == NULL)
+            return;
+        read_value(reader, branch, inner, depth + 1);
+        if (reader->spans != NULL && inner != NULL && inner->slot != AVRO_NO_SLOT) {
+            reader->spans[inner->slot].branch = begin;
+            reader->spans[inner->slot].choices = type;
+        }
     } else {
         for (size_t i = 0; i < type->part_count && !reader->block.failed; i++)
             read_value(reader, type->parts[i].type, plan->parts[i], depth + 1);
@@ -250,14 +261,20 @@ static status check_record(const struct avro_reader *reader, struct diag *diag)
     return OK;
 }
 
-status avro_next(struct avro_reader *reader, struct diag *diag, struct avro_value *values,
-                 bool *out_found)
+static status find_record(struct avro_reader *reader, struct diag *diag)
 {
     while (reader->left == 0 && cursor_left(&reader->file) > 0) {
         TRY(next_block(reader, diag));
         if (reader->left == 0 && cursor_left(&reader->block) > 0)
             return wrong(diag, "a block without records has bytes");
     }
+    return OK;
+}
+
+status avro_next(struct avro_reader *reader, struct diag *diag, struct avro_value *values,
+                 bool *out_found)
+{
+    TRY(find_record(reader, diag));
     *out_found = reader->left > 0;
     if (reader->left == 0)
         return OK;
@@ -267,6 +284,17 @@ status avro_next(struct avro_reader *reader, struct diag *diag, struct avro_valu
     reader->values = values;
     read_value(reader, reader->type, reader->plan, 0);
     return check_record(reader, diag);
+}
+
+status avro__next_spans(struct avro_reader *reader, struct diag *diag, struct avro_value *values,
+                        struct avro_span *spans, struct avro_span *out_record, bool *out_found)
+{
+    TRY(find_record(reader, diag));
+    reader->spans = spans;
+    out_record->begin = reader->block.at;
+    TRY(avro_next(reader, diag, values, out_found));
+    out_record->end = reader->block.at;
+    return OK;
 }
 
 status avro__first_record(struct avro_reader *reader, struct diag *diag,
@@ -351,6 +379,23 @@ bool avro_metadata(const struct avro_reader *reader, struct str key, struct str 
         }
     }
     return false;
+}
+
+void avro__begin_like(const struct avro_reader *reader, struct arena *arena, size_t size_max,
+                      struct avro_writer *writer)
+{
+    struct metadata_iter iter = {.at = cursor_of(reader->metadata)};
+    struct str name, value = STR("");
+    (void)avro_metadata(reader, STR("avro.schema"), &value);
+    avro_writer_init(writer, arena, size_max, (const unsigned char *)reader->sync.data, value);
+    while (next_metadata(&iter, &name, &value)) {
+        if (str_is(name, "avro.schema") || str_is(name, "avro.codec"))
+            continue;
+        avro_put_long(&writer->file, 1);
+        avro_put_bytes(&writer->file, name);
+        avro_put_bytes(&writer->file, value);
+    }
+    avro_writer_begin(writer);
 }
 
 static status read_header(struct avro_reader *reader, struct str file, struct diag *diag)

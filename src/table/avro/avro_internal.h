@@ -5,6 +5,7 @@
  */
 #include "base/json.h"
 #include "table/avro/avro.h"
+#include "table/avro/avro_write.h"
 
 enum avro_kind {
     AVRO_NULL,
@@ -61,6 +62,20 @@ static inline int64_t avro__read_long(struct cursor *at)
 /* avro.c: the bytes from the first record on, which are not checked yet. */
 status avro__first_record(struct avro_reader *reader, struct diag *diag,
                           const struct avro_type **out_type, struct cursor *out);
+
+/* Where a value lies in its decompressed block. */
+struct avro_span {
+    const unsigned char *begin, *end;
+    const unsigned char *branch;     /* where its union begins, or `begin` */
+    const struct avro_type *choices; /* that union; NULL: it has none */
+    enum avro_kind kind;
+};
+/* As avro_next. Each value that is found gets its span. */
+status avro__next_spans(struct avro_reader *reader, struct diag *diag, struct avro_value *values,
+                        struct avro_span *spans, struct avro_span *out_record, bool *out_found);
+/* Begins a file with the reader's schema, metadata and sync marker. */
+void avro__begin_like(const struct avro_reader *reader, struct arena *arena, size_t size_max,
+                      struct avro_writer *writer);
 
 /* avro_plan.c; *out is NULL when the schema has none of the wanted values */
 status avro__plan_make(struct arena *arena, const struct avro_type *type,

@@ -24,8 +24,7 @@ static status damaged(struct diag *diag, const char *why)
 
 /* --- reading --- */
 
-static status find_footer(struct str file, struct diag *diag, struct str *out_json,
-                          size_t *out_start)
+status puffin_footer(struct str file, struct diag *diag, struct str *out_json, size_t *out_start)
 {
     if (file.size < 2 * MAGIC_BYTES + TAIL_BYTES || !str_starts(file, STR("PFA1")) ||
         !str_ends(file, STR("PFA1")))
@@ -110,7 +109,7 @@ status puffin_open(struct arena *arena, struct str file, struct diag *diag, stru
     const struct json *blobs = NULL;
     struct str text;
     size_t end = 0;
-    TRY(find_footer(file, diag, &text, &end));
+    TRY(puffin_footer(file, diag, &text, &end));
     ASSERT(end >= MAGIC_BYTES && end < file.size);
     TRY(json_parse_document(arena, text, diag, &footer));
     TRY(json_need_array(footer, "blobs", "a Puffin file", diag, &blobs));

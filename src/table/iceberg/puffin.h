@@ -34,6 +34,8 @@ struct puffin {
 /* `file` is the whole file and must outlive the result. INVALID, NOMEM; UNSUPPORTED: a
  * compressed footer. */
 status puffin_open(struct arena *arena, struct str file, struct diag *diag, struct puffin *out);
+/* The JSON of the footer, and where the footer begins. Fails as puffin_open does. */
+status puffin_footer(struct str file, struct diag *diag, struct str *out_json, size_t *out_start);
 /* Returns a blob's bytes, decompressed. They are borrowed from the file or live in the arena.
  * UNSUPPORTED: a codec other than zstd. */
 status puffin_read(const struct puffin *puffin, const struct puffin_blob *blob, struct arena *arena,

@@ -15,19 +15,33 @@ static const struct parquet_field fields[] = {
     {{"pos", 3}, POSITION_ID, {.kind = SCHEMA_LONG}, .is_required = true},
 };
 
-static void add_rows(struct parquet_writer *writer, struct parquet_pages *const *chunks,
-                     struct str data_file, const struct positions *rows)
+struct making {
+    struct parquet_writer writer;
+    struct parquet_pages *chunks[2];
+    int64_t rows;
+};
+
+static void begin_file(struct making *self)
+{
+    parquet_writer_init(&self->writer, allocator_heap(), PARQUET_ZSTD, ZSTD_LEVEL);
+    self->rows = 0;
+    for (size_t i = 0; i < COUNTOF(self->chunks); i++) {
+        struct parquet_shape shape;
+        bool has_shape = parquet_shape_of(fields[i + 1].type, &shape);
+        ASSERT(has_shape);
+        self->chunks[i] = parquet_pages_create(&self->writer, shape);
+    }
+}
+
+static void add_row(struct making *self, struct str data_file, uint64_t position)
 {
     const struct parquet_cell path = {.size = (uint32_t)data_file.size, .bytes = data_file.data};
-    struct parquet_cell row = {.size = sizeof row.bits};
-    struct positions_cursor cursor = positions_from(rows, 0);
-    for (uint64_t last; positions_next(&cursor, &row.bits, &last);)
-        for (; row.bits <= last; row.bits++) {
-            parquet_pages_copy(writer, chunks[0], &path);
-            parquet_pages_copy(writer, chunks[1], &row);
-        }
-    parquet_pages_close(writer, chunks[0]);
-    parquet_pages_close(writer, chunks[1]);
+    const struct parquet_cell row = {.size = sizeof row.bits, .bits = position};
+    if (self->writer.failed)
+        return;
+    parquet_pages_copy(&self->writer, self->chunks[0], &path);
+    parquet_pages_copy(&self->writer, self->chunks[1], &row);
+    self->rows++;
 }
 
 static status join(const struct parquet_group *group, struct arena *arena, struct diag *diag,
@@ -49,26 +63,39 @@ static status join(const struct parquet_group *group, struct arena *arena, struc
     return buf_finish(&file, "a file of position deletes", diag);
 }
 
+static status end_file(struct making *self, struct arena *arena, struct diag *diag, struct str *out)
+{
+    const struct parquet_group group = {self->rows, self->chunks};
+    for (size_t i = 0; i < COUNTOF(self->chunks) && !self->writer.failed; i++)
+        parquet_pages_close(&self->writer, self->chunks[i]);
+    status result = self->writer.failed ? NO_MEMORY(diag) : join(&group, arena, diag, out);
+    for (size_t i = 0; i < COUNTOF(self->chunks); i++)
+        parquet_pages_destroy(&self->writer, self->chunks[i]);
+    parquet_writer_deinit(&self->writer);
+    return result;
+}
+
 status position_file_write(struct str data_file, const struct positions *rows, struct arena *arena,
                            struct diag *diag, struct str *out)
 {
-    struct parquet_writer writer;
-    struct parquet_pages *chunks[2];
-    parquet_writer_init(&writer, allocator_heap(), PARQUET_ZSTD, ZSTD_LEVEL);
-    for (size_t i = 0; i < COUNTOF(chunks); i++) {
-        struct parquet_shape shape;
-        bool has_shape = parquet_shape_of(fields[i + 1].type, &shape);
-        ASSERT(has_shape);
-        chunks[i] = parquet_pages_create(&writer, shape);
-    }
-    if (!writer.failed)
-        add_rows(&writer, chunks, data_file, rows);
-    const struct parquet_group group = {(int64_t)positions_count(rows), chunks};
-    status result = writer.failed ? NO_MEMORY(diag) : join(&group, arena, diag, out);
-    for (size_t i = 0; i < COUNTOF(chunks); i++)
-        parquet_pages_destroy(&writer, chunks[i]);
-    parquet_writer_deinit(&writer);
-    return result;
+    struct positions_cursor cursor = positions_from(rows, 0);
+    struct making making;
+    begin_file(&making);
+    for (uint64_t row, last; positions_next(&cursor, &row, &last);)
+        for (; row <= last; row++)
+            add_row(&making, data_file, row);
+    return end_file(&making, arena, diag, out);
+}
+
+status position_file_write_parts(const struct position_file_part *parts, size_t count,
+                                 struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct making making;
+    begin_file(&making);
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < parts[i].row_count; k++)
+            add_row(&making, parts[i].data_file, parts[i].rows[k]);
+    return end_file(&making, arena, diag, out);
 }
 
 /* --- reading --- */

@@ -11,6 +11,15 @@
 status position_file_write(struct str data_file, const struct positions *rows, struct arena *arena,
                            struct diag *diag, struct str *out);
 
+/* The deletes of several data files, which are sorted by their paths. */
+struct position_file_part {
+    struct str data_file;
+    const uint64_t *rows; /* ascending; a row may be there twice */
+    size_t row_count;
+};
+status position_file_write_parts(const struct position_file_part *parts, size_t count,
+                                 struct arena *arena, struct diag *diag, struct str *out);
+
 /* `data_file` is borrowed during the call. */
 typedef status position_file_take(void *context, struct str data_file, uint64_t row,
                                   struct diag *diag);
