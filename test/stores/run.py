@@ -27,6 +27,7 @@ sys.path[:0] = [os.path.join(ROOT, "test", "support"), os.path.join(ROOT, "test"
 import node as nodes  # noqa: E402
 import proxy  # noqa: E402
 import runner  # noqa: E402
+import transfers  # noqa: E402
 
 TARN = nodes.TARN
 CHECK = os.path.join(os.path.dirname(TARN), "test", "stores", "store-check")
@@ -412,6 +413,7 @@ def main():
             report.skip(kind.name, why)
         else:
             check_server(report, server, folder)
+    transfers.check(report)
     return report.end()
 
 

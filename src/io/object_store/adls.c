@@ -185,6 +185,8 @@ static const struct object_store_ops adls_ops = {.prepare = adls_prepare,
                                                  .put = adls__put,
                                                  .put_new = adls__put_new,
                                                  .compose = parts_compose,
+                                                 .look = adls__look,
+                                                 .copy = adls__copy,
                                                  .take = object_put_file,
                                                  .fetch = parts_fetch,
                                                  .reclass = adls_reclass,
@@ -214,6 +216,10 @@ static status set_address(struct adls_store *store, struct diag *diag)
     struct str behind = str_from_pos(endpoint, str_starts(endpoint, STR("https://")) ? 8 : 7);
     ptrdiff_t slash = str_find(behind, '/');
     store->base_url = endpoint;
+    /* The accounts of Azure's public cloud can copy from each other. */
+    bool is_public = str_starts(endpoint, STR("https://")) && slash < 0 &&
+                     str_ends(endpoint, STR(".blob.core.windows.net"));
+    store->base.service = is_public ? STR("azure") : endpoint;
     store->base_path = slash < 0 ? STR("") : str_from_pos(behind, (size_t)slash);
     return OK;
 }
@@ -248,6 +254,7 @@ status object_adls_open(struct str root, const struct storage_profile *profile,
     store->base.ops = &adls_ops;
     store->base.kind = STORAGE_ADLS;
     store->tuning = http_store_tuning(tuning);
+    store->base.piece_bytes = u64_min(store->tuning.part_bytes, ADLS_CHECKED_RANGE_MAX);
     status result = open_into(store, root, profile, diag);
     if (!is_ok(result)) {
         adls_close(&store->base);

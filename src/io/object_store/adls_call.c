@@ -171,7 +171,8 @@ static status send_once(struct adls_store *store, struct str token, const struct
                                         .headers = call.headers,
                                         .header_count = call.header_count,
                                         .body = call.body,
-                                        .answer_bytes_max = call.answer_bytes_max};
+                                        .answer_bytes_max = call.answer_bytes_max,
+                                        .is_long = call.is_long};
     return http_store_send(&store->base, store->transport, &request, arena, diag, out, out_failure);
 }
 
@@ -188,6 +189,7 @@ status adls__call(struct adls_store *store, const struct adls_call *call, struct
     struct http_store_attempts attempts = http_store_attempts(&store->tuning);
     struct cloud_time time = cloud_time(&store->clock);
     bool may_renew = true;
+    attempts.is_long = call->is_long;
     attempts.store = &store->base;
     for (;;) {
         struct transport_answer answer;

@@ -6,6 +6,7 @@
  * https://learn.microsoft.com/en-us/rest/api/storageservices/blob-service-rest-api
  */
 #include "io/object_store/http_store.h"
+#include "io/object_store/parts.h"
 #include "io/object_store/uri.h"
 
 struct adls_store {
@@ -25,6 +26,7 @@ struct adls_store {
 };
 
 enum { ADLS_HEADERS_MAX = 12, ADLS_URL_MAX = 8192 };
+enum { ADLS_CHECKED_RANGE_MAX = 4 << 20 }; /* Azure sends no checksum with a larger range. */
 struct adls_call {
     const char *method;
     struct str key;   /* of the object; empty for the container */
@@ -34,6 +36,7 @@ struct adls_call {
     struct str body;
     size_t answer_bytes_max;
     bool is_for_account; /* The path names no container. */
+    bool is_long;        /* It may take minutes. */
 };
 void adls_call__header(struct adls_call *call, struct str name, struct str value);
 /* Signs and sends the request, and repeats it while that may help. Any other answer is a
@@ -46,5 +49,27 @@ status adls__put(struct object_store *self, struct str location, struct object_s
                  struct diag *diag);
 status adls__put_new(struct object_store *self, struct str location, struct object_source *source,
                      struct diag *diag);
+status adls__look(struct object_store *self, const struct object_look *wanted, struct arena *arena,
+                  struct diag *diag, struct object_facts *out);
+status adls__copy(struct object_store *self, struct object_copy *copy, struct diag *diag);
 status adls__list(struct object_store *self, struct str folder, struct str from,
                   struct arena *arena, struct diag *diag, struct object_page *out);
+
+/* An object that is being written (adls_put.c). The caller sets the fields up to `is_new`. */
+struct adls_upload {
+    struct adls_store *store;
+    struct arena *arena;
+    struct str key;
+    struct str location;
+    bool is_new;
+    struct parts_sent sent;
+    struct str mark; /* the ids of its blocks begin with this */
+    struct buf list;
+    uint32_t block_count;
+};
+status adls_blocks__begin(struct adls_upload *upload, struct diag *diag);
+/* Makes `call` the request for the next block, and adds the block to the list. */
+status adls_blocks__next(struct adls_upload *upload, struct adls_call *call, struct arena *arena,
+                         struct diag *diag);
+/* Sends the list, with which the object appears. */
+status adls_blocks__end(struct adls_upload *upload, struct diag *diag);

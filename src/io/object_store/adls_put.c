@@ -25,17 +25,7 @@ enum {
     ANSWER_MAX = 64 << 10
 };
 
-struct upload {
-    struct adls_store *store;
-    struct arena *arena;
-    struct str key;
-    struct str location;
-    bool is_new;
-    struct parts_sent sent;
-    struct str mark; /* the ids of its blocks begin with this */
-};
-
-static status add_md5(struct upload *upload, struct adls_call *call, struct arena *arena,
+static status add_md5(struct adls_upload *upload, struct adls_call *call, struct arena *arena,
                       struct diag *diag)
 {
     unsigned char md5[DIGEST_MD5_SIZE];
@@ -49,7 +39,7 @@ static status add_md5(struct upload *upload, struct adls_call *call, struct aren
 }
 
 /* The request that makes the object appear. */
-static status finish(struct upload *upload, struct adls_call *call, struct diag *diag)
+static status finish(struct adls_upload *upload, struct adls_call *call, struct diag *diag)
 {
     struct transport_answer answer;
     if (upload->is_new)
@@ -65,7 +55,7 @@ static status finish(struct upload *upload, struct adls_call *call, struct diag 
                            upload->arena, diag);
 }
 
-static status put_whole(struct upload *upload, struct str body, struct diag *diag)
+static status put_whole(struct adls_upload *upload, struct str body, struct diag *diag)
 {
     struct adls_call call = {
         .method = "PUT", .key = upload->key, .body = body, .answer_bytes_max = ANSWER_MAX};
@@ -75,20 +65,52 @@ static status put_whole(struct upload *upload, struct str body, struct diag *dia
     return finish(upload, &call, diag);
 }
 
-static status put_block(struct upload *upload, const struct http_store_piece *piece,
-                        uint32_t number, struct arena *arena, struct diag *diag)
+status adls_blocks__begin(struct adls_upload *upload, struct diag *diag)
 {
-    struct transport_answer answer;
+    buf_init(&upload->list, upload->arena, ARENA_BYTES / 4);
+    buf_str(&upload->list, STR("<?xml version=\"1.0\" encoding=\"utf-8\"?><BlockList>"));
+    struct str nonce = http_store_nonce(upload->arena);
+    if (nonce.data == NULL)
+        return NO_MEMORY(diag);
+    upload->mark = str_slice(nonce, 0, MARK_SIZE);
+    return OK;
+}
+
+status adls_blocks__next(struct adls_upload *upload, struct adls_call *call, struct arena *arena,
+                         struct diag *diag)
+{
+    uint32_t number = ++upload->block_count;
+    if (number > BLOCKS_MAX)
+        return FAIL(diag, TOO_LARGE, "cannot write %.*s: it has more than %d blocks",
+                    STR_ARG(upload->location), BLOCKS_MAX);
+    call->method = "PUT";
+    call->key = upload->key;
+    buf_printf(&upload->list, "<Latest>%.*s%05u</Latest>", STR_ARG(upload->mark), number);
     /* Block ids must be Base64, and of equal length for one object. These need no escapes in a
      * query. */
-    struct adls_call call = {
-        .method = "PUT",
-        .key = upload->key,
-        .query = arena_printf(arena, "blockid=%.*s%05u&comp=block", STR_ARG(upload->mark), number),
-        .body = {piece->data, piece->size},
-        .answer_bytes_max = ANSWER_MAX};
-    if (call.query.data == NULL)
-        return NO_MEMORY(diag);
+    return TEXT_PRINTF(arena, call->query, diag, "blockid=%.*s%05u&comp=block",
+                       STR_ARG(upload->mark), number);
+}
+
+status adls_blocks__end(struct adls_upload *upload, struct diag *diag)
+{
+    buf_str(&upload->list, STR("</BlockList>"));
+    TRY(buf_finish(&upload->list, "a list of blocks", diag));
+    struct adls_call call = {.method = "PUT",
+                             .key = upload->key,
+                             .query = STR("comp=blocklist"),
+                             .body = buf_view(&upload->list),
+                             .answer_bytes_max = ANSWER_MAX};
+    adls_call__header(&call, STR("x-ms-blob-content-type"), STR("application/octet-stream"));
+    return finish(upload, &call, diag);
+}
+
+static status put_block(struct adls_upload *upload, const struct http_store_piece *piece,
+                        struct arena *arena, struct diag *diag)
+{
+    struct transport_answer answer;
+    struct adls_call call = {.body = {piece->data, piece->size}, .answer_bytes_max = ANSWER_MAX};
+    TRY(adls_blocks__next(upload, &call, arena, diag));
     TRY(add_md5(upload, &call, arena, diag));
     TRY(adls__call(upload->store, &call, arena, diag, &answer));
     if (answer.status_code == 201)
@@ -97,39 +119,21 @@ static status put_block(struct upload *upload, const struct http_store_piece *pi
                            diag);
 }
 
-static status put_blocks(struct upload *upload, struct http_store_piece *piece,
+static status put_blocks(struct adls_upload *upload, struct http_store_piece *piece,
                          struct object_source *source, struct diag *diag)
 {
-    struct buf list;
-    buf_init(&list, upload->arena, ARENA_BYTES / 4);
-    buf_str(&list, STR("<?xml version=\"1.0\" encoding=\"utf-8\"?><BlockList>"));
-    struct str nonce = http_store_nonce(upload->arena);
-    if (nonce.data == NULL)
-        return NO_MEMORY(diag);
-    upload->mark = str_slice(nonce, 0, MARK_SIZE);
-    for (uint32_t number = 1; piece->size > 0; number++) {
+    TRY(adls_blocks__begin(upload, diag));
+    while (piece->size > 0) {
         struct arena arena;
-        if (number > BLOCKS_MAX)
-            return FAIL(diag, TOO_LARGE, "cannot write %.*s: it has more than %d blocks",
-                        STR_ARG(upload->location), BLOCKS_MAX);
         arena_init(&arena, allocator_heap(), BLOCK_ARENA_BYTES);
-        status result = put_block(upload, piece, number, &arena, diag);
+        status result = put_block(upload, piece, &arena, diag);
         arena_deinit(&arena);
         TRY(result);
-        buf_printf(&list, "<Latest>%.*s%05u</Latest>", STR_ARG(upload->mark), number);
         if (piece->is_last)
             break;
         TRY(http_store_fill(source, upload->store->tuning.part_bytes, diag, piece));
     }
-    buf_str(&list, STR("</BlockList>"));
-    TRY(buf_finish(&list, "a list of blocks", diag));
-    struct adls_call call = {.method = "PUT",
-                             .key = upload->key,
-                             .query = STR("comp=blocklist"),
-                             .body = buf_view(&list),
-                             .answer_bytes_max = ANSWER_MAX};
-    adls_call__header(&call, STR("x-ms-blob-content-type"), STR("application/octet-stream"));
-    return finish(upload, &call, diag);
+    return adls_blocks__end(upload, diag);
 }
 
 static status put_any(struct object_store *self, struct str location, bool is_new,
@@ -138,7 +142,7 @@ static status put_any(struct object_store *self, struct str location, bool is_ne
     struct adls_store *store = CONTAINER_OF(self, struct adls_store, base);
     struct http_store_piece piece = {0};
     struct arena arena;
-    struct upload upload = {
+    struct adls_upload upload = {
         .store = store, .arena = &arena, .location = location, .is_new = is_new};
     TRY(adls__key(store, location, diag, &upload.key));
     status result = http_store_fill(source, store->tuning.part_bytes, diag, &piece);

@@ -127,33 +127,32 @@ struct str http_store_nonce(struct arena *arena)
     return hex_encode(arena, bytes, sizeof(bytes));
 }
 
-static status make_room(struct http_store_piece *piece, size_t *capacity, size_t max,
-                        struct diag *diag)
+static status make_room(struct http_store_piece *piece, size_t max, struct diag *diag)
 {
-    if (piece->size < *capacity)
+    if (piece->size < piece->capacity)
         return OK;
-    size_t wanted = *capacity == 0 ? FIRST_PIECE_BYTES : *capacity * 4;
+    size_t wanted = piece->capacity == 0 ? FIRST_PIECE_BYTES : piece->capacity * 4;
     wanted = wanted > max ? max : wanted;
     char *grown = mem_realloc(piece->data, wanted);
     if (grown == NULL)
         return FAIL(diag, NOMEM, "could not upload: no memory for %zu bytes", wanted);
     piece->data = grown;
-    *capacity = wanted;
+    piece->capacity = wanted;
     return OK;
 }
 
 status http_store_fill(struct object_source *source, size_t max, struct diag *diag,
                        struct http_store_piece *piece)
 {
-    size_t capacity = 0;
-    mem_free(piece->data);
-    *piece = (struct http_store_piece){0};
+    ASSERT(piece->capacity <= max);
+    piece->size = 0;
+    piece->is_last = false;
     while (!piece->is_last && piece->size < max) {
         size_t got = 0;
-        TRY(make_room(piece, &capacity, max, diag));
-        TRY(source->fill(source, piece->data + piece->size, capacity - piece->size, diag, &got,
-                         &piece->is_last));
-        ASSERT(got <= capacity - piece->size);
+        TRY(make_room(piece, max, diag));
+        TRY(source->fill(source, piece->data + piece->size, piece->capacity - piece->size, diag,
+                         &got, &piece->is_last));
+        ASSERT(got <= piece->capacity - piece->size);
         piece->size += got;
     }
     return OK;
@@ -183,10 +182,17 @@ static bool is_one_of(struct str code, const char *const *names, size_t count)
  */
 bool http_store_is_retryable(const struct transport_answer *answer, struct arena *arena)
 {
-    static const char *const names[] = {
-        "RequestTimeout",       "SlowDown",           "BadDigest",
-        "OperationAborted",     "Throttling",         "ConditionalRequestConflict",
-        "RequestLimitExceeded", "ThrottlingException"};
+    static const char *const names[] = {"RequestTimeout",
+                                        "SlowDown",
+                                        "BadDigest",
+                                        "OperationAborted",
+                                        "Throttling",
+                                        "ConditionalRequestConflict",
+                                        "RequestLimitExceeded",
+                                        "ThrottlingException",
+                                        "Md5Mismatch",
+                                        "XAmzContentSHA256Mismatch",
+                                        "XAmzContentChecksumMismatch"};
     return http_store_is_busy(answer->status_code) ||
            (answer->status_code >= 400 && answer->status_code < 500 &&
             is_one_of(code_of(answer, arena), names, COUNTOF(names)));
@@ -359,6 +365,44 @@ status http_store_sized(const struct storage_profile *profile,
         return http_store_fail(profile, answer, "look at", location, arena, diag);
     if (!str_to_u64(transport_header_get(answer, "content-length"), out_bytes))
         return FAIL(diag, UNAVAILABLE, "could not look at %.*s: the storage sent no size",
+                    STR_ARG(location));
+    return OK;
+}
+
+status http_store_looked(const struct storage_profile *profile,
+                         const struct transport_answer *answer, const struct object_look *wanted,
+                         bool is_range, struct arena *arena, struct diag *diag,
+                         struct object_facts *out)
+{
+    static const char *const archived[] = {"InvalidObjectState", "BlobArchived",
+                                           "BlobBeingRehydrated"};
+    struct str location = wanted->location;
+    struct str range = transport_header_get(answer, "content-range");
+    if (answer->status_code >= 400 &&
+        is_one_of(code_of(answer, arena), archived, COUNTOF(archived)))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "cannot read %.*s: it is in an archive storage class; restore it with %s, wait "
+                    "until the storage has done that, and copy again",
+                    STR_ARG(location),
+                    profile->kind == STORAGE_ADLS ? "'az storage blob set-tier'"
+                                                  : "'aws s3api restore-object'");
+    if (wanted->size == 0)
+        return http_store_sized(profile, answer, location, arena, diag, &out->size);
+    if (!is_range && answer->status_code != 200)
+        return http_store_fail(profile, answer, "read", location, arena, diag);
+    out->bytes = answer->body;
+    out->size = answer->body.size;
+    if (is_range)
+        TRY(http_store_ranged(profile, answer, location, wanted->offset, wanted->size, arena, diag,
+                              &out->bytes));
+    if (answer->status_code == 200)
+        return OK;
+    /* "bytes 4-7/100". A range from another place would go unnoticed without a checksum. */
+    struct str begin = {"", 0};
+    TRY(TEXT_PRINTF(arena, begin, diag, "bytes %" PRIu64 "-", wanted->offset));
+    if (!str_starts(range, begin) ||
+        !str_to_u64(str_from_pos(range, (size_t)(str_rfind(range, '/') + 1)), &out->size))
+        return FAIL(diag, UNAVAILABLE, "could not read %.*s: the storage sent another range",
                     STR_ARG(location));
     return OK;
 }

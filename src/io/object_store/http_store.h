@@ -69,10 +69,10 @@ struct str http_store_nonce(struct arena *arena);
 /* All of a source, or its first `max` bytes. */
 struct http_store_piece {
     char *data; /* on the heap: free it */
-    size_t size;
+    size_t size, capacity;
     bool is_last;
 };
-/* Reads until `max` bytes are there or the source has ended. Frees what `piece` had before. */
+/* Reads until `max` bytes are there or the source has ended. Reuses the memory of `piece`. */
 status http_store_fill(struct object_source *source, size_t max, struct diag *diag,
                        struct http_store_piece *piece);
 
@@ -101,6 +101,12 @@ status http_store_sized(const struct storage_profile *profile,
 status http_store_dated(const struct storage_profile *profile,
                         const struct transport_answer *answer, struct str location,
                         struct arena *arena, struct diag *diag, uint64_t *out_ms);
+/* The answer to a look: the bytes and the size, but no other facts. ILLEGAL_ARGUMENT: the object is
+ * in an archive. */
+status http_store_looked(const struct storage_profile *profile,
+                         const struct transport_answer *answer, const struct object_look *wanted,
+                         bool is_range, struct arena *arena, struct diag *diag,
+                         struct object_facts *out);
 /* The answer to DELETE. Success also when there was no such object. */
 status http_store_removed(const struct storage_profile *profile,
                           const struct transport_answer *answer, struct str location,

@@ -36,7 +36,7 @@ struct local_store {
     _Atomic(struct local_names *) listed;
 };
 
-enum { PATH_MAX_BYTES = 4096, COPY_BUFFER_BYTES = 256 << 10 };
+enum { PATH_MAX_BYTES = 4096, COPY_BUFFER_BYTES = 256 << 10, COPY_PIECE_BYTES = 8 << 20 };
 
 static struct local_store *of(struct object_store *store)
 {
@@ -318,6 +318,25 @@ static status copy_parts(struct local_store *store, int fd, const struct object_
     return result;
 }
 
+/* Never a hard link: damage to one file must not reach the other. */
+static status copy_object(int fd, struct object_copy *copy, struct diag *diag)
+{
+    int from = -1;
+    uint64_t whole = 0;
+    status result = OK;
+    TRY(open_file(object_inner(copy->store), copy->from, diag, &from, &whole));
+    if (whole != copy->size)
+        result = FAIL(diag, CORRUPT, "%.*s was replaced while it was read", STR_ARG(copy->from));
+    for (uint64_t at = 0; at < whole && is_ok(result); at += COPY_PIECE_BYTES) {
+        uint64_t size = u64_min(whole - at, COPY_PIECE_BYTES);
+        result = copy->pace(copy, size, diag);
+        if (is_ok(result))
+            result = copy_range(from, fd, (off_t)at, size, copy->from, diag);
+    }
+    close(from);
+    return result;
+}
+
 /* Whether two files of one folder have the same bytes. */
 static bool same_bytes(int folder, const char *first, const char *second)
 {
@@ -357,9 +376,10 @@ static status make_visible(int folder, const char *temporary, const char *name, 
     return OK;
 }
 
-/* What an object is made of: a source, a file outside of the store, or else parts. */
+/* What an object is made of: a source, a copy, a file outside of the store, or else parts. */
 struct contents {
     struct object_source *source;
+    struct object_copy *copy;
     const char *file;
     const struct object_part *parts;
     size_t count;
@@ -432,6 +452,8 @@ static status fill(struct local_store *store, int fd, int folder, const char *na
 {
     if (contents->source != NULL)
         return copy_source(fd, contents->source, location, diag);
+    if (contents->copy != NULL)
+        return copy_object(fd, contents->copy, diag);
     if (contents->file != NULL)
         return take_file(fd, folder, name, contents->file, location, diag);
     return copy_parts(store, fd, contents->parts, contents->count, location, diag);
@@ -484,6 +506,11 @@ static status local_compose(struct object_store *self, struct str location,
                             const struct object_part *parts, size_t count, struct diag *diag)
 {
     return put_any(self, location, true, &(struct contents){.parts = parts, .count = count}, diag);
+}
+
+static status local_copy(struct object_store *self, struct object_copy *copy, struct diag *diag)
+{
+    return put_any(self, copy->to, false, &(struct contents){.copy = copy}, diag);
 }
 
 static status local_take(struct object_store *self, struct str location, const char *path,
@@ -713,6 +740,7 @@ static const struct object_store_ops local_ops = {.prepare = local_prepare,
                                                   .put = local_put,
                                                   .put_new = local_put_new,
                                                   .compose = local_compose,
+                                                  .copy = local_copy,
                                                   .take = local_take,
                                                   .fetch = local_fetch,
                                                   .reclass = local_reclass,
@@ -768,6 +796,7 @@ status object_local_open(struct str root, struct diag *diag, struct object_store
     store->root_uri = uri;
     store->root_uri_size = root.size;
     store->base.ops = &local_ops;
+    store->base.service = STR("file");
     *out = &store->base;
     return OK;
 out:

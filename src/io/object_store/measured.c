@@ -17,7 +17,6 @@ enum { DIRECTION_READ, DIRECTION_WRITE };
 struct measured {
     struct object_store base;
     struct object_store_ops ops;
-    struct object_store *inner;
 };
 
 /* One operation in progress. */
@@ -36,19 +35,12 @@ static uint64_t now_ns(void)
     return env_linux()->ops->monotonic_ns(env_linux());
 }
 
-static struct object_store *inner_of(struct object_store *self)
-{
-    return CONTAINER_OF(self, struct measured, base)->inner;
-}
-
 static void begin(struct measure *measure, struct object_store *self, enum operation operation,
                   struct str location)
 {
     const struct object_measures *measures = &self->measures;
-    *measure = (struct measure){.inner = inner_of(self),
-                                .operation = operation,
-                                .location = location,
-                                .began_ns = now_ns()};
+    *measure = (struct measure){
+        .inner = self->inner, .operation = operation, .location = location, .began_ns = now_ns()};
     measure->span =
         span_begin(measures->scope != NULL ? measures->scope : trace_current(measures->tracer),
                    measure->began_ns);
@@ -133,6 +125,15 @@ static status measured_read_range(struct object_store *self, struct str location
     begin(&m, self, GET, location);
     m.bytes = size;
     return end(&m, m.inner->ops->read_range(m.inner, location, offset, size, arena, diag, out));
+}
+
+static status measured_look(struct object_store *self, const struct object_look *wanted,
+                            struct arena *arena, struct diag *diag, struct object_facts *out)
+{
+    struct measure m;
+    begin(&m, self, wanted->size > 0 ? GET : HEAD, wanted->location);
+    m.bytes = wanted->size;
+    return end(&m, m.inner->ops->look(m.inner, wanted, arena, diag, out));
 }
 
 static status measured_fetch(struct object_store *self, struct str location, uint64_t size,
@@ -222,6 +223,14 @@ static status measured_compose(struct object_store *self, struct str location,
     return end(&m, m.inner->ops->compose(m.inner, location, parts, count, diag));
 }
 
+static status measured_copy(struct object_store *self, struct object_copy *copy, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, copy->to);
+    m.bytes = copy->size;
+    return end(&m, m.inner->ops->copy(m.inner, copy, diag));
+}
+
 static status measured_take(struct object_store *self, struct str location, const char *path,
                             struct diag *diag)
 {
@@ -258,13 +267,13 @@ static status measured_remove_many(struct object_store *self, const struct str *
 
 static status measured_prepare(struct object_store *self, struct str folder, struct diag *diag)
 {
-    return inner_of(self)->ops->prepare(inner_of(self), folder, diag);
+    return self->inner->ops->prepare(self->inner, folder, diag);
 }
 
 static status measured_remove_folder(struct object_store *self, struct str folder, bool is_deep,
                                      struct diag *diag)
 {
-    struct object_store *inner = inner_of(self);
+    struct object_store *inner = self->inner;
     return inner->ops->remove_folder == NULL
                ? OK
                : inner->ops->remove_folder(inner, folder, is_deep, diag);
@@ -273,12 +282,12 @@ static status measured_remove_folder(struct object_store *self, struct str folde
 static status measured_sync(struct object_store *self, const struct str *locations, size_t count,
                             struct diag *diag)
 {
-    return inner_of(self)->ops->sync(inner_of(self), locations, count, diag);
+    return self->inner->ops->sync(self->inner, locations, count, diag);
 }
 
 static void measured_close(struct object_store *self)
 {
-    object_store_close(inner_of(self));
+    object_store_close(self->inner);
     mem_free(CONTAINER_OF(self, struct measured, base));
 }
 
@@ -287,8 +296,7 @@ void object_store_measure(struct object_store **store, const struct object_measu
     struct measured *measured = measures->metrics == NULL ? NULL : mem_zalloc(sizeof(*measured));
     if (measured == NULL)
         return;
-    measured->inner = *store;
-    measured->inner->measures = *measures;
+    (*store)->measures = *measures;
     measured->ops = (struct object_store_ops){.prepare = measured_prepare,
                                               .remove_folder = measured_remove_folder,
                                               .read = measured_read,
@@ -308,7 +316,10 @@ void object_store_measure(struct object_store **store, const struct object_measu
                                               .remove_many = measured_remove_many,
                                               .list = measured_list,
                                               .close = measured_close};
+    measured->ops.look = (*store)->ops->look != NULL ? measured_look : NULL;
+    measured->ops.copy = (*store)->ops->copy != NULL ? measured_copy : NULL;
     measured->base = **store;
+    measured->base.inner = *store;
     measured->base.ops = &measured->ops;
     *store = &measured->base;
 }

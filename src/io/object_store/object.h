@@ -10,6 +10,7 @@
  * readers see the old object or the complete new one. It is visible when put returns, durable when
  * sync returns.
  */
+#include "io/object_store/checksum.h"
 #include "io/object_store/measures.h"
 #include "io/object_store/profile.h"
 
@@ -55,6 +56,31 @@ struct object_part {
 
 #define OBJECT_VERSIONED " with versions"
 
+/* What `look` is asked for. */
+struct object_look {
+    struct str location;
+    uint64_t offset;
+    size_t size;   /* of the bytes from `offset` on, at most `piece_bytes`; 0: only the facts */
+    bool is_whole; /* The caller expects that the object has no other bytes. */
+    uint32_t part; /* Not 0: only the size of this part of the upload, or 0 if it is unknown. */
+};
+struct object_facts {
+    struct str bytes;
+    uint64_t size;            /* of the whole object */
+    struct str version;       /* It changes with the bytes. May be empty. */
+    struct checksum checksum; /* Of the whole object. It may be missing with a range. */
+};
+
+/* A copy that the storage makes by itself. */
+struct object_copy {
+    struct object_store *store; /* of the source; it has the same `service` as the target */
+    struct str from, to;
+    uint64_t size;      /* not 0 */
+    struct str version; /* No other version of the source is copied. */
+    /* Called before each piece. Its failure ends the copy. */
+    status (*pace)(struct object_copy *self, uint64_t bytes, struct diag *diag);
+};
+
 struct object_store;
 struct object_store_ops {
     /* Creates a folder if the storage has folders, so that engines can write into it. Only for S3
@@ -84,6 +110,11 @@ struct object_store_ops {
      * the rest passes through some MiB of memory. The sources must not change meanwhile. */
     status (*compose)(struct object_store *self, struct str location,
                       const struct object_part *parts, size_t count, struct diag *diag);
+    /* These two serve transfer.h, and may be NULL. `look` reads bytes together with the facts that
+     * verify them, in the arena. `copy` is atomic, and replaces an existing object. */
+    status (*look)(struct object_store *self, const struct object_look *wanted, struct arena *arena,
+                   struct diag *diag, struct object_facts *out);
+    status (*copy)(struct object_store *self, struct object_copy *copy, struct diag *diag);
     /* put_new with the bytes of a local file that is not needed afterwards: in a folder, the file
      * itself may become the object. After success and after failure, the file may no longer
      * exist. */
@@ -138,7 +169,15 @@ struct object_store {
     enum storage_kind kind; /* also the index of LABEL_PROVIDER */
     struct object_measures measures;
     struct vended_keys *vended; /* NULL unless it renews vended credentials (store_keys.h) */
+    /* Equal only for stores of one service, in which a location means the same object. */
+    struct str service;
+    size_t piece_bytes;         /* So many bytes go with one request; 0: there are no requests. */
+    struct object_store *inner; /* the store that this one measures, or NULL */
 };
+static inline struct object_store *object_inner(struct object_store *store)
+{
+    return store->inner != NULL ? store->inner : store;
+}
 
 /*
  * A store for the root location, by its scheme: file://, s3://, gs://, abfss://; NOT_IMPLEMENTED

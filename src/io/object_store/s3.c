@@ -142,6 +142,8 @@ static const struct object_store_ops s3_ops = {.prepare = s3_prepare,
                                                .put = s3__put,
                                                .put_new = s3__put_new,
                                                .compose = s3__compose,
+                                               .look = s3__look,
+                                               .copy = s3__copy,
                                                .take = object_put_file,
                                                .fetch = parts_fetch,
                                                .reclass = s3__reclass,
@@ -168,6 +170,19 @@ static status usual_endpoint(struct s3_store *store, struct diag *diag, struct s
     return result;
 }
 
+/* Amazon's buckets have one set of names in all regions of a partition. Any other server is known
+ * only by its address, so two addresses of one server count as two services. */
+static status set_service(struct s3_store *store, struct str endpoint, struct diag *diag)
+{
+    store->is_amazon =
+        amazon_serves(&(struct storage_profile){.kind = store->base.kind, .endpoint = endpoint});
+    if (!store->is_amazon)
+        return TEXT_PRINTF(&store->arena, store->base.service, diag, "%.*s %.*s", STR_ARG(endpoint),
+                           STR_ARG(store->region));
+    store->base.service = amazon_partition(store->region);
+    return OK;
+}
+
 /* Sets base_url, host and bucket_path. The bucket goes into the path if the profile requires that,
  * or if its name has dots, because a wildcard certificate does not cover such a name. */
 static status set_address(struct s3_store *store, struct diag *diag)
@@ -181,6 +196,7 @@ static status set_address(struct s3_store *store, struct diag *diag)
         TRY(usual_endpoint(store, diag, &endpoint));
     if (str_ends(endpoint, STR("/")))
         endpoint.size--;
+    TRY(set_service(store, endpoint, diag));
     bool tls = str_starts(endpoint, STR("https://"));
     struct str host = str_from_pos(endpoint, tls ? 8 : 7);
     bool in_path =
@@ -241,6 +257,7 @@ status object_s3_open(struct str root, const struct storage_profile *profile,
     store->base.ops = &s3_ops;
     store->base.kind = profile->kind;
     store->tuning = http_store_tuning(tuning);
+    store->base.piece_bytes = store->tuning.part_bytes;
     status result = open_into(store, root, profile, diag);
     if (!is_ok(result)) {
         s3_close(&store->base);

@@ -35,6 +35,19 @@ struct str s3__copy_source(const struct s3_store *store, struct str key, struct 
     return buf.failed == STATUS_OK ? buf_view(&buf) : (struct str){NULL, 0};
 }
 
+void s3__add_copy_source(const struct s3_upload *upload, struct str source_key,
+                         struct s3_call *call, struct arena *arena)
+{
+    const struct s3_store *store = upload->store;
+    const struct s3_store *source = upload->source != NULL ? upload->source : store;
+    s3_call__vendor(store, call, arena, "copy-source", s3__copy_source(source, source_key, arena));
+    if (upload->source_version.size > 0)
+        s3_call__vendor(store, call, arena,
+                        store->is_google ? "copy-source-if-generation-match"
+                                         : "copy-source-if-match",
+                        upload->source_version);
+}
+
 /* The limits for every part but the last. */
 struct part_sizes {
     size_t least, most;
@@ -134,7 +147,7 @@ status s3__compose(struct object_store *self, struct str location, const struct 
 /* --- storage classes --- */
 
 /* What a look at an object shows. */
-struct object_facts {
+struct class_facts {
     struct str storage_class;
     uint64_t size;
     struct s3_encryption encryption;
@@ -153,7 +166,7 @@ static status refused(const struct s3_store *store, const struct transport_answe
 }
 
 static status copy_whole(struct s3_store *store, struct str key, struct str location,
-                         struct str storage_class, const struct object_facts *facts,
+                         struct str storage_class, const struct class_facts *facts,
                          struct arena *arena, struct diag *diag)
 {
     struct transport_answer answer;
@@ -173,7 +186,7 @@ static status copy_whole(struct s3_store *store, struct str key, struct str loca
 
 /* For objects that are too large for one request. The parts of one range are equal (Y5). */
 static status copy_parts(struct s3_store *store, struct str key, struct str location,
-                         struct str storage_class, const struct object_facts *facts,
+                         struct str storage_class, const struct class_facts *facts,
                          struct diag *diag)
 {
     struct object_part whole = {.source = location, .size = facts->size};
@@ -206,7 +219,7 @@ static struct s3_encryption encryption_in(const struct s3_store *store,
 }
 
 static status look(struct s3_store *store, struct str location, struct arena *arena,
-                   struct diag *diag, struct object_facts *out)
+                   struct diag *diag, struct class_facts *out)
 {
     struct transport_answer answer;
     struct s3_call head = {.method = "HEAD"};
@@ -230,7 +243,7 @@ static status look(struct s3_store *store, struct str location, struct arena *ar
 static status reclass(struct s3_store *store, struct str location, struct str storage_class,
                       struct arena *arena, struct diag *diag)
 {
-    struct object_facts facts = {.size = 0};
+    struct class_facts facts = {.size = 0};
     struct str key = {"", 0};
     TRY(look(store, location, arena, diag, &facts));
     TRY(s3__key(store, location, diag, &key));
@@ -245,7 +258,7 @@ static status reclass(struct s3_store *store, struct str location, struct str st
 status s3__class_of(struct object_store *self, struct str location, struct arena *arena,
                     struct diag *diag, struct str *out)
 {
-    struct object_facts facts = {.size = 0};
+    struct class_facts facts = {.size = 0};
     TRY(look(CONTAINER_OF(self, struct s3_store, base), location, arena, diag, &facts));
     *out = facts.storage_class;
     return OK;

@@ -24,12 +24,13 @@ struct s3_store {
     struct str bucket_path; /* "/bucket", or empty when the host includes the bucket */
     struct str region;
     bool is_google;
+    bool is_amazon;  /* by the address that is used, which the environment may have set */
     bool has_bearer; /* Google with an access token in place of signatures */
     struct cloud_clock clock;
     _Atomic bool needs_equal_parts; /* learned from a refusal (s3_copy.c) */
 };
 
-enum { S3_HEADERS_MAX = 16, S3_URL_MAX = 8192 };
+enum { S3_HEADERS_MAX = 16, S3_URL_MAX = 8192, S3_PARTS_MAX = 10000 };
 struct s3_call {
     const char *method;
     struct str key;   /* not encoded; empty for the bucket */
@@ -82,6 +83,8 @@ struct s3_upload {
     struct str location;
     struct str storage_class;        /* empty: the profile's */
     struct s3_encryption encryption; /* likewise */
+    const struct s3_store *source;   /* of copied parts; NULL: the same store */
+    struct str source_version;       /* empty: any */
     bool is_new;
     bool has_invalid_part; /* the storage said so at the completion */
     struct arena arena;
@@ -94,7 +97,7 @@ struct s3_upload {
 /* s3_upload__end must follow, also after a failure. */
 status s3_upload__begin(struct s3_upload *upload, struct diag *diag);
 status s3_upload__part(struct s3_upload *upload, struct str body, struct diag *diag);
-/* A part that the storage copies by itself, from an object of the same bucket. */
+/* A part that the storage copies by itself, from an object of the upload's source. */
 status s3_upload__copy(struct s3_upload *upload, struct str source_key, uint64_t offset,
                        uint64_t size, struct diag *diag);
 /* Completes the upload. If `result` is a failure, aborts the upload and returns `result`. */
@@ -104,6 +107,9 @@ status s3_upload__end(struct s3_upload *upload, status result, struct diag *diag
 bool s3_upload__is_there(struct s3_upload *upload);
 /* "/bucket/key", encoded, as the source of a copy; data == NULL: no memory. */
 struct str s3__copy_source(const struct s3_store *store, struct str key, struct arena *arena);
+/* Adds the headers that name an object of the upload's source. */
+void s3__add_copy_source(const struct s3_upload *upload, struct str source_key,
+                         struct s3_call *call, struct arena *arena);
 
 /* Writes an object in parts. `piece` is the first one; it is reused for the others, and the caller
  * frees it. */
@@ -123,7 +129,7 @@ void s3__add_properties(const struct s3_store *store, struct s3_call *call,
 void s3__add_properties_with(const struct s3_store *store, struct s3_call *call,
                              struct str storage_class, struct s3_encryption encryption,
                              struct arena *arena);
-/* Adds the profile's tags. A copy does not need this: it keeps its tags. */
+/* Adds the profile's tags. A copy onto itself does not need this: it keeps its tags. */
 void s3__add_tags(const struct s3_store *store, struct s3_call *call, struct arena *arena);
 
 status s3__compose(struct object_store *self, struct str location, const struct object_part *all,
@@ -132,6 +138,13 @@ status s3__reclass(struct object_store *self, struct str location, struct str st
                    struct diag *diag);
 status s3__class_of(struct object_store *self, struct str location, struct arena *arena,
                     struct diag *diag, struct str *out);
+
+status s3__look(struct object_store *self, const struct object_look *wanted, struct arena *arena,
+                struct diag *diag, struct object_facts *out);
+status s3__copy(struct object_store *self, struct object_copy *copy, struct diag *diag);
+/* The same for Google with an access token. The upload only names the two objects. */
+status gcs__copy(const struct s3_upload *upload, struct object_copy *copy, struct str source_key,
+                 struct diag *diag);
 
 status s3__list(struct object_store *self, struct str folder, struct str from, struct arena *arena,
                 struct diag *diag, struct object_page *out);

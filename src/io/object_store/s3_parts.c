@@ -18,12 +18,7 @@
 #include "io/net/digest.h"
 #include "io/object_store/s3_internal.h"
 
-enum {
-    ARENA_BYTES = 16 << 20,
-    PART_ARENA_BYTES = 1 << 20,
-    PARTS_MAX = 10000,
-    ANSWER_MAX = 64 << 10
-};
+enum { ARENA_BYTES = 16 << 20, PART_ARENA_BYTES = 1 << 20, ANSWER_MAX = 64 << 10 };
 
 static status failed(const struct s3_upload *upload, const struct transport_answer *answer,
                      struct arena *arena, struct diag *diag)
@@ -64,9 +59,9 @@ static status send_part(struct s3_upload *upload, struct s3_call *call, struct a
 {
     struct transport_answer answer;
     uint32_t number = upload->part_count + 1;
-    if (number > PARTS_MAX)
+    if (number > S3_PARTS_MAX)
         return FAIL(diag, TOO_LARGE, "cannot write %.*s: it has more than %d parts",
-                    STR_ARG(upload->location), PARTS_MAX);
+                    STR_ARG(upload->location), S3_PARTS_MAX);
     call->method = "PUT";
     call->key = upload->key;
     call->query = arena_printf(arena, "partNumber=%u&uploadId=%.*s", number, STR_ARG(upload->id));
@@ -107,8 +102,7 @@ status s3_upload__copy(struct s3_upload *upload, struct str source_key, uint64_t
     struct arena arena;
     struct s3_call call = {.is_long = true, .has_result = true};
     arena_init(&arena, allocator_heap(), PART_ARENA_BYTES);
-    s3_call__vendor(store, &call, &arena, "copy-source",
-                    s3__copy_source(store, source_key, &arena));
+    s3__add_copy_source(upload, source_key, &call, &arena);
     s3_call__vendor(store, &call, &arena, "copy-source-range",
                     http_store_range(offset, size, &arena));
     status result = send_part(upload, &call, &arena, diag);

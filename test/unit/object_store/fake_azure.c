@@ -5,12 +5,15 @@
  */
 #include "fake_azure.h"
 
+#include "base/base64.h"
 #include "base/buf.h"
+#include "base/percent.h"
+#include "io/net/digest.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { BLOBS_MAX = 16, BLOCKS_MAX = 64 };
+enum { BLOBS_MAX = 64, BLOCKS_MAX = 256 };
 
 struct blob {
     char key[256];
@@ -55,6 +58,20 @@ static struct answer error(struct request *request, int code, const char *name)
     answer.headers = arena_printf(&request->arena, "x-ms-error-code: %s\r\n", name);
     answer.body = arena_printf(&request->arena, "<Error><Code>%s</Code></Error>", name);
     return answer;
+}
+
+static struct str md5_of(struct request *request, struct str bytes)
+{
+    unsigned char md5[DIGEST_MD5_SIZE];
+    ASSERT(is_ok(digest_md5(bytes, NULL, md5)));
+    return base64_encode(&request->arena, md5, sizeof(md5));
+}
+
+/* Azure's ETags are no digests, but they change with the bytes. */
+static struct str etag_of(struct request *request, const struct blob *blob)
+{
+    return arena_printf(&request->arena, "\"0x%llX\"",
+                        (unsigned long long)str_hash((struct str){blob->data, blob->size}));
 }
 
 static struct blob *find(struct fake_azure *fake, struct str key)
@@ -167,9 +184,39 @@ static struct answer put_list(struct request *request)
     return answer;
 }
 
+/* https://learn.microsoft.com/en-us/rest/api/storageservices/put-block-from-url */
+static struct answer copy_block(struct request *request, struct str url)
+{
+    struct str rest = str_from_pos(url, STR("http://").size);
+    struct str path = {"", 0};
+    struct answer part = plain(200);
+    rest = str_from_pos(rest, (size_t)str_find(rest, '/'));
+    if (request->body.size > 0 || url.size > 2048)
+        return error(request, 400, "InvalidHeaderValue");
+    if (!str_split(&rest, '?', &path) || !str_is(rest, "sv=1&sig=s%3D"))
+        return error(request, 403, "CannotVerifyCopySource");
+    const struct blob *blob =
+        find(fake_of(request), fake_key(percent_decode(&request->arena, path)));
+    if (blob == NULL)
+        return error(request, 404, "CannotVerifyCopySource");
+    if (!str_eq(fake_header(request, "x-ms-source-if-match"), etag_of(request, blob)))
+        return error(request, 412, "CannotVerifyCopySource");
+    part.body = (struct str){blob->data, blob->size};
+    if (!fake_cut(request, fake_header(request, "x-ms-source-range"), &part))
+        return error(request, 416, "CannotVerifyCopySource");
+    request->body = part.body;
+    return put_block(request);
+}
+
 static struct answer put(struct request *request)
 {
     struct str what = fake_parameter(request, "comp");
+    struct str md5 = fake_header(request, "content-md5");
+    struct str source = fake_header(request, "x-ms-copy-source");
+    if (md5.size > 0 && !str_eq(md5, md5_of(request, request->body)))
+        return error(request, 400, "Md5Mismatch");
+    if (str_is(what, "block") && source.size > 0)
+        return copy_block(request, source);
     if (str_is(what, "block"))
         return put_block(request);
     if (str_is(what, "blocklist"))
@@ -183,20 +230,20 @@ static struct answer get(struct request *request)
 {
     const struct blob *blob = find(fake_of(request), request->key);
     struct str range = fake_header(request, "x-ms-range");
-    struct str word = {"", 0};
-    uint64_t first = 0;
-    uint64_t last = 0;
     if (blob == NULL)
         return error(request, 404, "BlobNotFound");
     struct answer answer = plain(200);
     answer.told_size = blob->size;
     answer.body = arena_copy(&request->arena, (struct str){blob->data, blob->size});
-    if (range.size == 0)
+    answer.headers = arena_printf(&request->arena, "ETag: %s\r\n", etag_of(request, blob).data);
+    if (range.size > 0 && !fake_cut(request, range, &answer))
+        return error(request, 416, "InvalidRange");
+    if (!str_is(fake_header(request, "x-ms-range-get-content-md5"), "true"))
         return answer;
-    range = str_from_pos(range, STR("bytes=").size);
-    ASSERT(str_split(&range, '-', &word) && str_to_u64(word, &first) && str_to_u64(range, &last));
-    answer.code = 206;
-    answer.body = str_slice(answer.body, first, u64_min(last + 1, blob->size));
+    if (range.size == 0 || answer.body.size > (4 << 20))
+        return error(request, 400, "OutOfRangeInput");
+    answer.headers = arena_printf(&request->arena, "%sContent-MD5: %s\r\n", answer.headers.data,
+                                  md5_of(request, answer.body).data);
     return answer;
 }
 
@@ -212,6 +259,7 @@ static struct answer delete_blob(struct request *request)
         return error(request, 409, "SnapshotsPresent");
     free(blob->data);
     *blob = fake->blobs[--fake->count];
+    fake->blobs[fake->count].data = NULL;
     return plain(202);
 }
 

@@ -184,7 +184,13 @@ static struct answer put_object(struct request *request)
         find(fake, request->key) != NULL)
         return error(request, 412, "PreconditionFailed");
     struct object *object = add_with_headers(request);
+    struct str hash = fake_header(request, "x-goog-hash");
     append(object, request->body);
+    struct str found = headers_of(request, object);
+    if (memmem(found.data, found.size, hash.data, hash.size) == NULL) {
+        unset(fake, object);
+        return error(request, 400, "BadDigest");
+    }
     struct answer answer = plain(200);
     answer.headers = headers_of(request, finish(fake, object));
     return answer;
@@ -316,6 +322,30 @@ static struct answer rewrite(struct request *request, struct object *object)
     return answer;
 }
 
+/* A rewrite to a key of the bucket "second". */
+static struct answer copy(struct request *request, struct object *source, struct str key)
+{
+    struct fake_google *fake = fake_of(request);
+    struct answer answer = plain(200);
+    struct str wanted =
+        arena_printf(&request->arena, "%llu", (unsigned long long)source->generation);
+    if (!str_eq(fake_parameter(request, "ifSourceGenerationMatch"), wanted))
+        return error(request, 412, "conditionNotMet");
+    if (str_find(key, '/') >= 0 || !str_is(request->method, "POST") ||
+        (source->steps > 0 && !str_is(fake_parameter(request, "rewriteToken"), "to/ken")))
+        return refuse(request, 400, "invalid");
+    answer.body = STR("{\"done\":false,\"rewriteToken\":\"to/ken\"}");
+    if (++source->steps < REWRITE_STEPS)
+        return answer;
+    source->steps = 0;
+    key = percent_decode(&request->arena, key);
+    struct object *object = add(fake, arena_printf(&request->arena, "second/%.*s", STR_ARG(key)));
+    append(object, (struct str){source->data, source->size});
+    (void)finish(fake, object);
+    answer.body = STR("{\"done\":true}");
+    return answer;
+}
+
 /* /storage/v1/b/bucket/o/KEY, and /rewriteTo/b/bucket/o/KEY behind it */
 static struct answer on_json(struct request *request)
 {
@@ -326,6 +356,9 @@ static struct answer on_json(struct request *request)
     key = slash < 0 ? key : str_slice(key, 0, (size_t)slash);
     struct str to = arena_printf(&request->arena, "/rewriteTo/b/bucket/o/%.*s", STR_ARG(key));
     struct object *object = find(fake_of(request), percent_decode(&request->arena, key));
+    const struct str second = STR("/rewriteTo/b/second/o/");
+    if (object != NULL && str_starts(rest, second))
+        return copy(request, object, str_from_pos(rest, second.size));
     if (!str_starts(request->path, begin) || (rest.size > 0 && !str_eq(rest, to)))
         return refuse(request, 400, "invalid");
     if (object == NULL)
@@ -406,23 +439,14 @@ static struct answer read_object(struct request *request)
 {
     const struct object *object = find(fake_of(request), request->key);
     struct str range = fake_header(request, "range");
-    uint64_t first = 0;
-    uint64_t last = 0;
-    struct str word = {"", 0};
     if (object == NULL)
         return error(request, 404, "NoSuchKey");
     struct answer answer = plain(200);
     answer.headers = headers_of(request, object);
     answer.told_size = object->size;
     answer.body = arena_copy(&request->arena, (struct str){object->data, object->size});
-    if (range.size == 0)
-        return answer;
-    range = str_from_pos(range, STR("bytes=").size);
-    ASSERT(str_split(&range, '-', &word) && str_to_u64(word, &first) && str_to_u64(range, &last));
-    if (first >= object->size)
+    if (range.size > 0 && !fake_cut(request, range, &answer))
         return error(request, 416, "InvalidRange");
-    answer.code = 206;
-    answer.body = str_slice(answer.body, first, u64_min(last + 1, object->size));
     return answer;
 }
 
@@ -542,6 +566,15 @@ void fake_google_end_tokens(struct fake_google *fake)
     pthread_mutex_lock(&fake->lock);
     fake->token_first = fake->token_count + 1;
     pthread_mutex_unlock(&fake->lock);
+}
+
+struct str fake_google_token(struct fake_google *fake, struct arena *arena)
+{
+    pthread_mutex_lock(&fake->lock);
+    int number = ++fake->token_count;
+    keep_text(fake->scopes[number], TEXT_MAX, STR("downscoped"));
+    pthread_mutex_unlock(&fake->lock);
+    return arena_printf(arena, "tok-%d", number);
 }
 
 static int locked(struct fake_google *fake, const int *number)

@@ -20,6 +20,7 @@ void fake_google_judge_late(struct fake_google *fake);
 /* The next object arrives with another byte in it. */
 void fake_google_damage(struct fake_google *fake);
 void fake_google_end_tokens(struct fake_google *fake); /* those given so far are refused */
+struct str fake_google_token(struct fake_google *fake, struct arena *arena); /* a new one */
 int fake_google_requests(struct fake_google *fake);
 int fake_google_refusals(struct fake_google *fake); /* of what no client should ask for */
 int fake_google_sessions(struct fake_google *fake); /* uploads begun, neither ended nor given up */

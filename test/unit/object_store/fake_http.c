@@ -40,7 +40,41 @@ struct str fake_parameter(struct request *request, const char *name)
     return (struct str){NULL, 0};
 }
 
+struct str fake_key(struct str path)
+{
+    if (str_starts(path, STR("/second/")))
+        return str_from_pos(path, 1);
+    return str_starts(path, STR("/bucket/")) ? str_from_pos(path, 8) : STR("");
+}
+
+bool fake_cut(struct request *request, struct str range, struct answer *answer)
+{
+    uint64_t first = 0;
+    uint64_t last = 0;
+    struct str word = {"", 0};
+    size_t size = answer->body.size;
+    range = str_from_pos(range, STR("bytes=").size);
+    ASSERT(str_split(&range, '-', &word) && str_to_u64(word, &first) && str_to_u64(range, &last));
+    if (first >= size)
+        return false;
+    answer->code = 206;
+    answer->body = str_slice(answer->body, first, u64_min(last + 1, size));
+    answer->headers = arena_printf(&request->arena, "%.*sContent-Range: bytes %zu-%zu/%zu\r\n",
+                                   STR_ARG(answer->headers), (size_t)first,
+                                   (size_t)first + answer->body.size - 1, size);
+    return true;
+}
+
 /* --- faults --- */
+
+static struct str damaged(struct request *request, struct str bytes)
+{
+    char *copy = arena_alloc(&request->arena, bytes.size + 1);
+    ASSERT(copy != NULL);
+    memcpy(copy, bytes.data, bytes.size);
+    copy[bytes.size / 2] ^= 1;
+    return (struct str){copy, bytes.size};
+}
 
 struct fake_faults fake_faults(const char *method, enum fake_fault fault, int skip, int count)
 {
@@ -49,7 +83,7 @@ struct fake_faults fake_faults(const char *method, enum fake_fault fault, int sk
     return faults;
 }
 
-enum fake_fault fake_fault_next(struct fake_faults *faults, const struct request *request)
+enum fake_fault fake_fault_next(struct fake_faults *faults, struct request *request)
 {
     if (faults->method[0] != '\0' && !str_is(request->method, faults->method))
         return FAULT_NONE;
@@ -60,16 +94,17 @@ enum fake_fault fake_fault_next(struct fake_faults *faults, const struct request
     if (faults->left == 0)
         return FAULT_NONE;
     faults->left--;
+    if (faults->fault == FAULT_DAMAGE_IN)
+        request->body = damaged(request, request->body);
     return faults->fault;
 }
 
 enum fake_way fake_way_of(enum fake_fault fault)
 {
-    static const enum fake_way ways[FAULT_COUNT] = {[FAULT_DROP] = ANSWER_NONE,
-                                                    [FAULT_LOST_ANSWER] = ANSWER_NONE,
-                                                    [FAULT_CUT_BODY] = ANSWER_CUT,
-                                                    [FAULT_STALL] = ANSWER_STALLED,
-                                                    [FAULT_SLOWLY] = ANSWER_SLOWLY};
+    static const enum fake_way ways[FAULT_COUNT] = {
+        [FAULT_DROP] = ANSWER_NONE,     [FAULT_LOST_ANSWER] = ANSWER_NONE,
+        [FAULT_CUT_BODY] = ANSWER_CUT,  [FAULT_DAMAGE_OUT] = ANSWER_DAMAGED,
+        [FAULT_STALL] = ANSWER_STALLED, [FAULT_SLOWLY] = ANSWER_SLOWLY};
     return ways[fault];
 }
 
@@ -82,7 +117,8 @@ const char *fake_refusal(enum fake_fault fault, int *out_code)
         [FAULT_SLOW_DOWN] = {503, "SlowDown"},         [FAULT_INTERNAL] = {500, "InternalError"},
         [FAULT_REDIRECT] = {307, "TemporaryRedirect"}, [FAULT_REGION] = {301, "PermanentRedirect"},
         [FAULT_DENIED] = {403, "AccessDenied"},        [FAULT_REFUSED] = {400, "InvalidRequest"},
-        [FAULT_TIMEOUT] = {400, "RequestTimeout"},     [FAULT_OK_BUT] = {200, "InternalError"}};
+        [FAULT_TIMEOUT] = {400, "RequestTimeout"},     [FAULT_OK_BUT] = {200, "InternalError"},
+        [FAULT_UNKNOWN] = {501, "NotImplemented"}};
     *out_code = refusals[fault].code;
     return refusals[fault].name;
 }
@@ -138,8 +174,7 @@ static bool read_request(int fd, struct request *request)
         if (!read_more(fd, &buf))
             return false;
     request->body = str_slice(buf_view(&buf), head_size, head_size + length);
-    struct str path = percent_decode(&request->arena, request->path);
-    request->key = str_starts(path, STR("/bucket/")) ? str_from_pos(path, 8) : STR("");
+    request->key = fake_key(percent_decode(&request->arena, request->path));
     return true;
 }
 
@@ -188,6 +223,8 @@ static bool reply(int fd, struct request *request)
                      answer.code, size, STR_ARG(answer.headers));
     if (is_head)
         answer.body = STR("");
+    if (answer.way == ANSWER_DAMAGED)
+        answer.body = damaged(request, answer.body);
     if (answer.way == ANSWER_CUT || answer.way == ANSWER_STALLED)
         answer.body.size /= 2;
     if (!send_all(fd, head) || (answer.way == ANSWER_SLOWLY && !drip(request->http, fd)) ||
@@ -195,7 +232,7 @@ static bool reply(int fd, struct request *request)
         return false;
     if (answer.way == ANSWER_STALLED)
         wait_for_end(request->http, fd);
-    return answer.way == ANSWER_WHOLE || answer.way == ANSWER_SLOWLY;
+    return answer.way != ANSWER_CUT && answer.way != ANSWER_STALLED;
 }
 
 /* --- connections --- */

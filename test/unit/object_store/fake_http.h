@@ -29,6 +29,9 @@ enum fake_fault {
     FAULT_TIMEOUT,     /* 400, but only this time */
     FAULT_SLOWLY,      /* done, and told after two seconds of white space */
     FAULT_OK_BUT,      /* 200 with an error in the body */
+    FAULT_DAMAGE_IN,   /* a byte of the request's body changes on the way */
+    FAULT_DAMAGE_OUT,  /* a byte of the answer's body changes on the way */
+    FAULT_UNKNOWN,     /* 501 */
     FAULT_COUNT
 };
 
@@ -46,7 +49,7 @@ struct request {
     struct str method;
     struct str path; /* as it came */
     struct str query;
-    struct str key; /* decoded, behind "/bucket/" */
+    struct str key; /* decoded, behind "/bucket/"; of the bucket "second", with "second/" */
     struct sigv4_header headers[FAKE_HEADERS_MAX];
     size_t header_count;
     struct str body;
@@ -58,6 +61,7 @@ enum fake_way {
     ANSWER_NONE,    /* the connection ends */
     ANSWER_CUT,     /* half of the body, then the end */
     ANSWER_STALLED, /* half of the body, then silence */
+    ANSWER_DAMAGED, /* with another byte in the body */
     ANSWER_SLOWLY   /* two seconds of white space, then the body */
 };
 struct answer {
@@ -88,10 +92,15 @@ struct str fake_header(const struct request *request, const char *name);
 /* Decoded; data == NULL: absent. */
 struct str fake_parameter(struct request *request, const char *name);
 
+/* The key for a decoded path, as in struct request. */
+struct str fake_key(struct str path);
+/* Cuts the body to a range such as "bytes=4-7". False: it begins behind the end. */
+bool fake_cut(struct request *request, struct str range, struct answer *answer);
+
 /* The next `count` requests of that method (NULL: any) have the fault, after `skip` without. */
 struct fake_faults fake_faults(const char *method, enum fake_fault fault, int skip, int count);
-/* That of this request. */
-enum fake_fault fake_fault_next(struct fake_faults *faults, const struct request *request);
+/* That of this request, whose body it may damage. */
+enum fake_fault fake_fault_next(struct fake_faults *faults, struct request *request);
 enum fake_way fake_way_of(enum fake_fault fault);
 /* The service's refusal for a fault, before anything is done; NULL: none. */
 const char *fake_refusal(enum fake_fault fault, int *out_code);

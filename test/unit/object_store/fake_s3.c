@@ -39,6 +39,7 @@ struct object {
     size_t first_part_size;
     bool has_unequal_parts;          /* before the last one */
     char encryption[ENCRYPTION_MAX]; /* as the headers of an answer */
+    char etag[48];                   /* empty: the MD5 */
 };
 
 struct fake_s3 {
@@ -54,6 +55,7 @@ struct fake_s3 {
     bool keeps_versions;
     bool needs_equal_parts;
     bool charges_requester;
+    bool damages_writes;
     int ahead_s;
     int misdated_s;
     int delay_ms;
@@ -107,8 +109,7 @@ static bool is_signed(struct request *request)
                                    request->query,  headers,
                                    count,           fake_header(request, "x-amz-content-sha256")};
     struct str right = {"", 0};
-    return payload_is_right(request) &&
-           is_ok(sigv4_authorization(&key, &wanted, (uint64_t)timegm(&time), &request->arena, NULL,
+    return is_ok(sigv4_authorization(&key, &wanted, (uint64_t)timegm(&time), &request->arena, NULL,
                                      &right)) &&
            str_eq(right, given);
 }
@@ -138,6 +139,9 @@ static void set(struct fake_s3 *fake, struct str key, struct str bytes, struct s
     ASSERT(object->data != NULL);
     memcpy(object->data, bytes.data, bytes.size);
     object->size = bytes.size;
+    object->etag[0] = '\0';
+    if (fake->damages_writes && bytes.size > 0)
+        object->data[0] ^= 1;
     (void)snprintf(object->mark, sizeof(object->mark), "%.*s", STR_ARG(mark));
 }
 
@@ -212,6 +216,20 @@ static bool must_be_new(const struct request *request)
     return fake_header(request, "if-none-match").size > 0;
 }
 
+static struct str etag_of(struct request *request, const struct object *object)
+{
+    unsigned char md5[DIGEST_MD5_SIZE];
+    ASSERT(is_ok(digest_md5((struct str){object->data, object->size}, NULL, md5)));
+    struct str hex = hex_encode(&request->arena, md5, sizeof(md5));
+    return arena_printf(&request->arena, "\"%s\"",
+                        object->etag[0] != '\0' ? object->etag : hex.data);
+}
+
+static bool is_archived(const struct object *object)
+{
+    return strcmp(object->storage_class, "DEEP_ARCHIVE") == 0;
+}
+
 /* Cuts "bytes=4-7" out; false when it begins behind the end. */
 static bool cut_range(struct str range, struct str *bytes)
 {
@@ -239,10 +257,15 @@ static bool take_copy(struct request *request, struct answer *out_error)
         return false;
     }
     source = percent_decode(&request->arena, source);
-    ASSERT(str_starts(source, STR("/bucket/")));
-    const struct object *object = find(fake_of(request), str_from_pos(source, 8));
+    const struct object *object = find(fake_of(request), fake_key(source));
+    struct str version = fake_header(request, "x-amz-copy-source-if-match");
     if (object == NULL) {
         *out_error = error(request, 404, "NoSuchKey");
+        return false;
+    }
+    if (is_archived(object) || (version.size > 0 && !str_eq(version, etag_of(request, object)))) {
+        *out_error = is_archived(object) ? error(request, 403, "InvalidObjectState")
+                                         : error(request, 412, "PreconditionFailed");
         return false;
     }
     request->body = arena_copy(&request->arena, (struct str){object->data, object->size});
@@ -372,15 +395,14 @@ static struct answer on_upload(struct request *request)
 static struct answer get_object(struct request *request)
 {
     const struct object *object = find(fake_of(request), request->key);
-    unsigned char md5[DIGEST_MD5_SIZE];
     if (object == NULL)
         return error(request, 404, "NoSuchKey");
+    if (is_archived(object) && str_is(request->method, "GET"))
+        return error(request, 403, "InvalidObjectState");
     struct answer answer = {.code = 200, .told_size = object->size};
     answer.body = arena_copy(&request->arena, (struct str){object->data, object->size});
-    ASSERT(is_ok(digest_md5(answer.body, NULL, md5)));
-    struct str hex = hex_encode(&request->arena, md5, sizeof(md5));
-    answer.headers =
-        arena_printf(&request->arena, "ETag: \"%s\"\r\n%s", hex.data, object->encryption);
+    answer.headers = arena_printf(&request->arena, "ETag: %s\r\n%s", etag_of(request, object).data,
+                                  object->encryption);
     if (object->mark[0] != '\0')
         answer.headers = arena_printf(&request->arena, "%sx-amz-meta-tarn-upload: %s\r\n",
                                       answer.headers.data, object->mark);
@@ -391,9 +413,8 @@ static struct answer get_object(struct request *request)
         answer.headers =
             arena_printf(&request->arena, "%sx-amz-version-id: v1\r\n", answer.headers.data);
     struct str range = fake_header(request, "range");
-    if (range.size > 0 && !cut_range(range, &answer.body))
+    if (range.size > 0 && !fake_cut(request, range, &answer))
         return error(request, 416, "InvalidRange");
-    answer.code = range.size > 0 ? 206 : 200;
     return answer;
 }
 
@@ -536,6 +557,8 @@ static struct answer refuse(struct request *request, enum fake_fault fault)
         fake->bad_signatures++;
         return error(request, 403, "SignatureDoesNotMatch");
     }
+    if (!payload_is_right(request))
+        return error(request, 400, "XAmzContentSHA256Mismatch");
     if (is_skewed(request))
         return error(request, 403, "RequestTimeTooSkewed");
     if (fake->charges_requester &&
@@ -652,6 +675,22 @@ void fake_s3_encrypt(struct fake_s3 *fake, const char *key, const char *headers)
     struct object *object = find(fake, str_from(key));
     ASSERT(object != NULL);
     (void)snprintf(object->encryption, ENCRYPTION_MAX, "%s", headers);
+    pthread_mutex_unlock(&fake->lock);
+}
+
+void fake_s3_etag(struct fake_s3 *fake, const char *key, const char *etag)
+{
+    pthread_mutex_lock(&fake->lock);
+    struct object *object = find(fake, str_from(key));
+    ASSERT(object != NULL);
+    (void)snprintf(object->etag, sizeof(object->etag), "%s", etag);
+    pthread_mutex_unlock(&fake->lock);
+}
+
+void fake_s3_damage_writes(struct fake_s3 *fake)
+{
+    pthread_mutex_lock(&fake->lock);
+    fake->damages_writes = true;
     pthread_mutex_unlock(&fake->lock);
 }
 

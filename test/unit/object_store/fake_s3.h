@@ -34,6 +34,9 @@ void fake_s3_charge_requester(struct fake_s3 *fake); /* who must agree in every 
 int fake_s3_uploads_begun(struct fake_s3 *fake);
 /* Sets the header lines, with CRLF, that tell how an existing object is encrypted. */
 void fake_s3_encrypt(struct fake_s3 *fake, const char *key, const char *headers);
+void fake_s3_etag(struct fake_s3 *fake, const char *key, const char *etag); /* without quotes */
+/* From now on it stores other bytes than it has accepted. */
+void fake_s3_damage_writes(struct fake_s3 *fake);
 /* The bytes of an object, in the arena; data == NULL when it is not there. */
 struct str fake_s3_object(struct fake_s3 *fake, const char *key, struct arena *arena);
 void fake_s3_set(struct fake_s3 *fake, const char *key, struct str bytes);
