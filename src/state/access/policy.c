@@ -207,8 +207,12 @@ static void write_statements(struct buf *buf, struct arena *arena, const struct 
     buf_init(buf, arena, ACCESS_POLICY_MAX);
     buf_str(buf, STR("{\"Version\":\"2012-10-17\",\"Statement\":["));
     if (scope->source.size > 0) {
-        append_folder(buf, &(struct access_scope){scope->partition, scope->bucket, scope->source},
-                      false);
+        const struct access_scope source = {
+            .partition = scope->partition,
+            .bucket = scope->source_bucket.size > 0 ? scope->source_bucket : scope->bucket,
+            .prefix = scope->source,
+            .privilege = ACCESS_READ};
+        append_folder(buf, &source, false);
         buf_byte(buf, ',');
     }
     if (scope->privilege == ACCESS_LIST)
@@ -235,7 +239,8 @@ status access_policy_write(const struct access_scope *scope, struct arena *arena
     struct buf buf;
     bool lists_bucket = scope->privilege == ACCESS_LIST && scope->prefix.size == 0;
     if (!is_bucket(scope->bucket) || (!is_prefix(scope->prefix) && !lists_bucket) ||
-        (scope->source.size > 0 && !is_prefix(scope->source)))
+        (scope->source.size > 0 && !is_prefix(scope->source)) ||
+        (scope->source_bucket.size > 0 && !is_bucket(scope->source_bucket)))
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     if (!is_partition(scope->partition) || !is_arn_text(scope->kms_key))
         return FAIL(diag, DENIED, "the role or the key of this warehouse is not an ARN");

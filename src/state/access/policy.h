@@ -22,8 +22,9 @@ struct access_scope {
     struct str prefix;  /* "lake/db/table", without slashes at its ends; never empty */
     struct str kms_key; /* S3: the ARN of a key, or empty */
     enum access_privilege privilege;
-    struct str source; /* S3: a second prefix that may be read, or empty */
-    bool is_no_file;   /* The store has said that no object has the prefix as its name. */
+    struct str source;        /* S3: a second prefix that may be read, or empty */
+    struct str source_bucket; /* of `source`; empty: `bucket` */
+    bool is_no_file;          /* The store has said that no object has the prefix as its name. */
     /* Only on Amazon's S3, as other servers refuse the condition: without `kms_key`, S3 may use
      * whichever key an object or the bucket has. */
     bool allows_bucket_key;

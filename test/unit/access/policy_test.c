@@ -345,6 +345,24 @@ static void keys_for_a_copy_only_read_its_source(void **state)
     assert_false(writes(f, policy, STR("old"), "/a") || reads(f, policy, STR("old"), "er/a"));
 }
 
+static void a_source_in_another_bucket_is_only_read_there(void **state)
+{
+    struct fixture *f = *state;
+    struct access_scope scope = {STR("aws"),   STR("other"), STR("new"), STR(""),
+                                 ACCESS_WRITE, STR("old"),   STR("lake")};
+    struct str policy;
+    assert_true(is_ok(access_policy_write(&scope, &f->arena, &f->diag, &policy)));
+    assert_true(reads(f, policy, STR("old"), "/a") && lists(f, policy, STR("old"), "/"));
+    assert_false(writes(f, policy, STR("old"), "/a") || reads(f, policy, STR("new"), "/a"));
+    scope.bucket = STR("lake");
+    scope.source_bucket = STR("other");
+    assert_true(is_ok(access_policy_write(&scope, &f->arena, &f->diag, &policy)));
+    assert_true(writes(f, policy, STR("new"), "/a"));
+    assert_false(reads(f, policy, STR("old"), "/a") || lists(f, policy, STR("old"), "/"));
+    scope.source_bucket = STR("*");
+    assert_int_equal(access_policy_write(&scope, &f->arena, &f->diag, &policy).code, STATUS_DENIED);
+}
+
 static status write_for_amazon(struct fixture *f, struct access_scope scope, struct str *out)
 {
     scope.partition = STR("aws");
@@ -412,6 +430,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(places_that_are_none, setup, teardown),
         cmocka_unit_test_setup_teardown(what_does_not_fit_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(keys_for_listings_open_no_file, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_source_in_another_bucket_is_only_read_there, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(keys_for_a_copy_only_read_its_source, setup, teardown),
         cmocka_unit_test_setup_teardown(s3_may_use_the_buckets_key, setup, teardown),
         cmocka_unit_test_setup_teardown(the_buckets_key_takes_no_room_from_a_location, setup,

@@ -221,6 +221,7 @@ static status assume(const struct vend_wanted *wanted, struct arena *arena, stru
         TRY(uri_root_parse(wanted->source, diag, &source));
     const struct access_scope scope = {.partition = partition,
                                        .source = source.prefix,
+                                       .source_bucket = source.bucket,
                                        .bucket = root.bucket,
                                        .prefix = root.prefix,
                                        .kms_key = key,

@@ -23,9 +23,11 @@ struct vend_wanted {
     enum access_privilege privilege;
     bool is_brief; /* they follow a grant, and must end soon after it */
     uint64_t now_ms;
-    struct str source; /* a second location that may be read, or empty; only on S3 */
-    bool is_no_file;   /* as in struct access_scope */
-    struct str user;   /* the caller's subject, such as "user:etl"; may be empty */
+    /* Only on S3: a second location that may be read, or empty. It may be in another bucket, which
+     * must be of the same service. */
+    struct str source;
+    bool is_no_file; /* as in struct access_scope */
+    struct str user; /* the caller's subject, such as "user:etl"; may be empty */
 };
 
 struct vend;
