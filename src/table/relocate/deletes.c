@@ -91,7 +91,10 @@ status relocate_positions(const struct relocation *self, struct parquet_source *
     struct gathering gathering = {self, arena, {arena->allocator, sizeof(struct deleted_rows)}};
     buf_init(&gathering.last_path, arena, SIZE_MAX);
     status result = position_file_read(source, take_row, &gathering, arena, diag);
-    if (is_ok(result))
+    /* A file without rows has no paths, and the writer makes no empty row group. */
+    if (is_ok(result) && gathering.files.count == 0)
+        result = source->read(source, 0, source->size_bytes, arena, diag, out);
+    else if (is_ok(result))
         result = write_sorted(&gathering, diag, out);
     id_set_deinit(&gathering.files);
     return result;
