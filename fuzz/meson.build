@@ -49,6 +49,7 @@ if is_variable('catalog_fixture_dep') # the tests are built
     'hive': [hive_dep],
     'hudi': [memory_store_dep, hudi_dep],
     'offload': [memory_store_dep, offload_dep],
+    'relocate': [relocate_judge_dep],
     'streams': [command_dep, jobs_fixture_dep],
     'table_metadata': [catalog_fixture_dep],
   }

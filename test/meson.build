@@ -19,7 +19,8 @@ if cmocka_dep.found()
   foreach folder : ['base', 'bolt', 'env', 'raft', 'kv', 'schema', 'catalog', 'etcd', 'jobs',
                     'pipelines', 'access', 'command', 'storage', 'net', 'node', 'object_store',
                     'iceberg', 'foreign', 'parquet', 'writer', 'decode', 'duckdb', 'scan', 'worker',
-                    'background', 'auth', 'recorder', 'usage', 'api', 'cli', 'bench', 'sim']
+                    'background', 'auth', 'recorder', 'usage', 'api', 'cli', 'bench', 'sim',
+                    'relocate']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif
