@@ -115,6 +115,27 @@ status catalog__namespace_location(struct catalog_context *context,
     return OK;
 }
 
+status catalog__table_folder(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_ident *ident, struct str *out)
+{
+    struct str folder = {"", 0};
+    struct buf path;
+    status found = catalog__namespace_location(context, warehouse, ident, &folder);
+    if (found.code == STATUS_NO_SUCH_NAMESPACE) {
+        diag_reset(context->diag);
+        found = catalog__namespace_own_folder(context, warehouse, ident, &folder);
+    }
+    TRY(found);
+    if (folder.size == 0)
+        TRY(catalog__namespace_folder(context, warehouse, ident, &folder));
+    buf_init(&path, context->arena, FOLDER_SIZE_MAX);
+    buf_str(&path, folder);
+    append_segment(&path, ident->name);
+    TRY(buf_finish(&path, "a location", context->diag));
+    return catalog__location_check(context, warehouse, buf_view(&path), "The location", out);
+}
+
 status catalog__default_location(struct catalog_context *context,
                                  const struct catalog__place *place, struct claims_owner owner,
                                  struct str uuid, struct str *out)

@@ -9,10 +9,13 @@
  *     very many. It asks only for a few that look like the table's own new files.
  * S3  S2 refuses only a file that the journal has. So a writer cannot find out which files the
  *     tables of others have.
+ * S4  A writer that has missed a move still names data files by their old paths, so its position
+ *     deletes would delete nothing. It is recognized by the folder of the files that it writes.
  */
 #include "io/removal/referenced_files.h"
 #include "server/api/rest/call.h"
 #include "server/background/removal/deleted_orphans.h"
+#include "state/catalog/lookup.h"
 
 enum { ARENA_BYTES = 512 << 20, FILE_BYTES_MAX = 256 << 20, LOOKS_MAX = 12 };
 /* These limit the lookups of existing files in the store and in the journal (S2, S3). */
@@ -133,6 +136,28 @@ static status look_for_taken(struct look *look, struct str written)
     return asked.code == STATUS_NOT_FOUND ? judge_missing(look, file) : OK;
 }
 
+/* --- a table that has moved (S4) --- */
+
+/* `is_deletes`: the file must also be the table's own, since write.data.path has changed too. */
+static status check_move(struct look *look, struct str written, bool is_deletes)
+{
+    struct catalog_context context = {.arena = &look->name};
+    struct str file;
+    bool is_fine = true;
+    if (look->added->moved_from.size == 0)
+        return OK;
+    if (is_deletes && (is_fine = find(look, written, &file)))
+        TRY(is_own(look, file, &is_fine));
+    arena_rewind(&look->name, 1 << 16);
+    if (is_fine && !catalog_is_within(&context, written, look->added->moved_from))
+        return OK;
+    look->is_refused = true;
+    return FAIL(&look->call->diag, ILLEGAL_ARGUMENT,
+                "Cannot commit: the table has moved, and the file %.*s was written for its old "
+                "location. Nothing was committed. Load the table again, and repeat the write",
+                STR_ARG(str_cut(written, 250)));
+}
+
 /* --- the walk --- */
 
 /* *out is empty if the file is not the table's own. */
@@ -170,6 +195,7 @@ static status look_at_entry(void *context, const struct manifest_entry *entry)
     struct look *look = context;
     if (entry->status_of != MANIFEST_ADDED)
         return OK;
+    TRY(check_move(look, entry->path, entry->content == MANIFEST_FILE_POSITION_DELETES));
     TRY(look_for(look, entry->path));
     return look->added->takes_files ? look_for_taken(look, entry->path) : OK;
 }
@@ -178,6 +204,7 @@ static status look_at_manifest(void *context, const struct manifest_file *line)
 {
     struct look *look = context;
     struct str bytes;
+    TRY(check_move(look, line->path, false));
     if (!is_new(look, line))
         return OK;
     arena_reset(&look->manifest);
@@ -200,6 +227,7 @@ static status look_at(struct look *look, struct screened *added)
     look->added_count = look->passed = look->fresh = 0;
     if (has_lost_orphans(look) && !added->mark.is_shared)
         TRY(deleted_orphans_read(journal, added->uuid, &look->list, &look->diag, &look->orphans));
+    TRY(check_move(look, added->location, false));
     if (!added->is_list)
         return look_for(look, added->location);
     TRY(read_own(look, added->location, &look->list, &bytes));
@@ -214,7 +242,7 @@ static status look_at(struct look *look, struct screened *added)
 
 static status check(struct look *look, struct screened *added)
 {
-    if (added->mark.at_ms != 0 || added->takes_files)
+    if (added->mark.at_ms != 0 || added->takes_files || added->moved_from.size > 0)
         TRY(look_at(look, added));
     if (added->parent == NULL)
         return OK;

@@ -61,6 +61,10 @@ status claims__avoid_tables(struct catalog_context *context,
 status catalog__default_location(struct catalog_context *context,
                                  const struct catalog__place *place, struct claims_owner owner,
                                  struct str uuid, struct str *out);
+/* The location that a table would get without its uuid. Its namespace need not exist. */
+status catalog__table_folder(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_ident *ident, struct str *out);
 /* The folder of a namespace without the property `location`. Names with other characters than
  * letters and digits of ASCII may give the same one. */
 status catalog__namespace_folder(struct catalog_context *context,

@@ -7,6 +7,7 @@
  * source, with the source's ids, sequence numbers and times. It has this form:
  *
  *   {"base": "…/00007-….metadata.json",    the copy's version that the worker saw; absent: none
+ *    "deletions": 3,                       as in struct catalog_copy_target, at that time
  *    "of": "<uuid of the source>", "root": "<its folder>", "at": "<its metadata file>",
  *    "metadata": {…},                      as in a metadata.json, with the new paths
  *    "removed-snapshots": [4711],
@@ -22,13 +23,15 @@
  */
 #include "state/catalog/catalog.h"
 
-#define COPY_PROPERTY_OF   "tarn.copy.source-uuid"
+#define COPY_PROPERTIES "tarn.copy."
+#define COPY_PROPERTY_OF "tarn.copy.source-uuid"
 #define COPY_PROPERTY_ROOT "tarn.copy.source-location" /* as of the first run */
-#define COPY_PROPERTY_AT   "tarn.copy.source-version"
+#define COPY_PROPERTY_AT "tarn.copy.source-version"
 
 struct catalog_copy {
     const struct json *commit; /* see above */
     bool ends_mark;            /* The table becomes an ordinary one, as after a move. */
+    bool takes_name;           /* Writers of the source may reach it under the source's name. */
     bool takes_any;            /* It may overwrite a table that is not marked as this copy. */
     uint64_t grace_ms;         /* how long the files of removed snapshots stay; 0: the usual time */
 };
@@ -42,3 +45,47 @@ status catalog_copy_commit(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse,
                            const struct catalog_ident *ident, const struct catalog_copy *copy,
                            struct catalog_response *out);
+
+/* --- copy_folder.c --- */
+
+/* Where the files of a copy go. Its texts are in the arena. */
+struct catalog_copy_target {
+    uint64_t id; /* 0: the table does not exist yet */
+    struct str location, uuid;
+    /* A worker does not copy a file that it finds at the target. If tarn has deleted files since
+     * then, this number has changed, and the worker must look again. */
+    uint64_t deletions;
+};
+/*
+ * Finds the table `ident`, or else a free folder for a copy of the table with this uuid:
+ * `location`, or a folder that is the same for each attempt. With `location`, a table of this name
+ * that lies elsewhere counts as missing. With a batch, the folder is reserved. ILLEGAL_ARGUMENT: it
+ * is taken. HELD: files of the table are being deleted.
+ */
+status catalog_copy_find_target(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse,
+                                const struct catalog_ident *ident, struct str source_uuid,
+                                struct str location, struct catalog_copy_target *out);
+
+/* --- copy_source.c --- */
+
+struct catalog_copy_source {
+    uint64_t id;
+    struct str uuid, location, metadata_location;
+    bool is_followed;
+};
+/* NO_SUCH_TABLE. */
+status catalog_copy_find_source(struct catalog_context *context,
+                                const struct catalog_warehouse *warehouse,
+                                const struct catalog_ident *ident, struct catalog_copy_source *out);
+/* Lets commits to the table wait for so long. 0 ends the wait. */
+status catalog_copy_hold(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                         uint64_t hold_ms);
+/* ALREADY_EXISTS: the name is taken by something else than a copy of this source. */
+status catalog_copy_check_name(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               const struct catalog_ident *ident, struct str source_uuid);
+/* Within one warehouse: the moved table gets the policies of the old one. Call it after the old
+ * table has lost its name. */
+status catalog_copy_take_policies(struct catalog_context *context, uint32_t warehouse,
+                                  uint64_t old_table, uint64_t new_table);

@@ -162,8 +162,9 @@ static void ident_member(struct record *record, const char *key, const struct ca
 static void updates_member(struct record *record, const struct json *updates)
 {
     struct buf text = rows__buf(record->context);
-    json_write(&text, updates);
-    if (text.failed != STATUS_OK || text.size > record->updates_left) {
+    if (updates != NULL)
+        json_write(&text, updates);
+    if (updates == NULL || text.failed != STATUS_OK || text.size > record->updates_left) {
         jw_put_bool(&record->w, "updates-omitted", true);
         return;
     }

@@ -74,7 +74,8 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
     if (screen == NULL || added.location.size == 0)
         return OK;
     TRY(get_mark(context, warehouse, added.table, &added.mark));
-    if (added.mark.at_ms == 0 && !added.takes_files && added.parent == NULL)
+    if (added.mark.at_ms == 0 && !added.takes_files && added.parent == NULL &&
+        added.moved_from.size == 0)
         return OK;
     if (*screen->at == NULL)
         *screen->at = ARENA_NEW(context->arena, struct screened);
@@ -84,11 +85,12 @@ status screen__note(struct catalog_context *context, uint32_t warehouse, struct 
         added.uuid = arena_copy(context->arena, added.uuid);
         added.folder = arena_copy(context->arena, added.folder);
         added.location = arena_copy(context->arena, added.location);
+        added.moved_from = arena_copy(context->arena, added.moved_from);
         *seen = added;
         screen->is_waiting = true;
     }
     if (seen == NULL || seen->uuid.data == NULL || seen->folder.data == NULL ||
-        seen->location.data == NULL)
+        seen->location.data == NULL || seen->moved_from.data == NULL)
         return NO_MEMORY(context->diag);
     if (seen->has_suspect && (uint64_t)catalog_now_ms(context) < added.mark.unsure_until_ms)
         return FAIL(context->diag, HELD,
@@ -110,6 +112,20 @@ status screen__check_parent(struct catalog_context *context, uint32_t warehouse,
                 "Cannot commit: the parent snapshot %" PRId64 " has expired, so its files may have "
                 "been deleted. Load the table again, and start from a snapshot that it still has",
                 parent);
+}
+
+status screen__count_deletions(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                               uint64_t *out)
+{
+    struct screen_mark mark;
+    TRY(hold__check(context, warehouse, table));
+    TRY(get_mark(context, warehouse, table, &mark));
+    if ((uint64_t)catalog_now_ms(context) < mark.unsure_until_ms)
+        return FAIL(context->diag, HELD,
+                    "A search for orphans that was interrupted may still delete files of the "
+                    "table; try again in three minutes");
+    *out = mark.batches + mark.expiry_ms;
+    return OK;
 }
 
 /* --- deletions --- */

@@ -14,6 +14,8 @@
  * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
  * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
  *
+ * A table that has moved refuses the files of a writer that has not noticed the move.
+ *
  * A snapshot that could bring deleted rows back stops here too (server/api/rest/deletes.c).
  */
 #include "state/catalog/catalog.h"
@@ -43,8 +45,9 @@ struct screened {
     /* The deletes of both snapshots are compared, unless the parent is NULL. */
     const struct json *parent, *child;
     bool checks_vectors, checks_specs;
-    int32_t spec_id;  /* the table's current partition spec */
-    bool takes_files; /* the table has a name mapping */
+    int32_t spec_id;       /* the table's current partition spec */
+    struct str moved_from; /* as in the table's header */
+    bool takes_files;      /* the table has a name mapping */
     struct screen_mark mark;
     /* Set by the caller. */
     bool has_passed;
@@ -64,6 +67,10 @@ struct catalog_screen {
 
 /* Called by a commit for each thing that it adds; only the members up to `takes_files` count. */
 status screen__note(struct catalog_context *context, uint32_t warehouse, struct screened added);
+/* A number that changes whenever files of the table are about to be deleted. HELD: they are being
+ * deleted now. */
+status screen__count_deletions(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                               uint64_t *out);
 /* Called when `search` is about to delete orphans in the folder of its table. */
 status screen__mark(struct catalog_context *context, const struct catalog_drop_job *search);
 /* Called when a purge is about to delete files. It may be the purge of expired snapshots. */

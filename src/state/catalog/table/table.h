@@ -72,6 +72,11 @@ struct table_header {
     int64_t delta_tidied; /* the version after which the last checkpoint was asked for */
 
     bool follows_hudi;
+    /* Of copies and moves (copy/copy.h). */
+    bool is_copy;
+    int64_t held_until_ms; /* a move is about to switch, so commits wait */
+    struct str moved_from; /* the folder into which a writer of the source would still write */
+    int64_t moved_ms;
     /* Only in a header of the past: the snapshots that the table has removed since. */
     uint64_t removed_later;
 
@@ -387,6 +392,11 @@ status table__build_version(struct table_edit *edit, struct catalog_response *re
 /* <location>/metadata, or write.metadata.path. */
 status table__metadata_folder(struct table_edit *edit, struct str *out);
 status table__header_put(struct table_edit *edit);
+
+/* --- table_register.c --- */
+
+/* Keeps the top-level members of a metadata file that tarn does not know. */
+status table__read_extra(struct table_edit *edit, const struct json *metadata);
 
 /* --- table_load.c --- */
 

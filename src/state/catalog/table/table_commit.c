@@ -6,6 +6,7 @@
  * result of the sets before it, and all together are one version. A commit with assert-create
  * creates the table.
  */
+#include "state/catalog/copy/copy_internal.h"
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/removal/owner.h"
@@ -103,6 +104,7 @@ static status apply_changes(struct table_edit *edit, const struct table__commit_
     if (*out_had_happened)
         return OK;
     TRY(table__lock_check(edit->context, edit->place, edit->base.lock));
+    TRY(copy__check_hold(edit));
     TRY(hive__begin(edit));
     for (size_t i = 0; i < count; i++) {
         if (!edit->creating || i > 0)
@@ -110,6 +112,8 @@ static status apply_changes(struct table_edit *edit, const struct table__commit_
         TRY(table__updates_apply(edit, changes[i].updates));
     }
     TRY(hive__take_file(edit));
+    if (edit->changed)
+        TRY(copy__end_mark(edit));
     return delta__decide(edit);
 }
 

@@ -45,6 +45,10 @@ static const struct field items[] = {
     FIELD(struct table_header, "delta-row-id", FIELD_I64, delta_row_id, 0),
     FIELD(struct table_header, "delta-tidied", FIELD_I64, delta_tidied, 0),
     FIELD(struct table_header, "follows-hudi", FIELD_BOOL, follows_hudi, 0),
+    FIELD(struct table_header, "is-copy", FIELD_BOOL, is_copy, 0),
+    FIELD(struct table_header, "held-until-ms", FIELD_I64, held_until_ms, 0),
+    FIELD(struct table_header, "moved-from", FIELD_TEXT, moved_from, 0),
+    FIELD(struct table_header, "moved-ms", FIELD_I64, moved_ms, 0),
     FIELD(struct table_header, "removed-later", FIELD_U64, removed_later, 0),
     FIELD(struct table_header, "extra", FIELD_JSON, extra, 0),
 };

@@ -159,18 +159,17 @@ static status read_scalars(struct registration *reg)
     return OK;
 }
 
-static status read_extra(struct registration *reg)
+status table__read_extra(struct table_edit *edit, const struct json *metadata)
 {
     struct json_writer writer;
     struct buf text;
-    table__buf(reg->edit, &text);
+    table__buf(edit, &text);
     json_writer_init(&writer, &text);
     jw_object(&writer);
-    size_t count = jw_members(&writer, reg->root, known_members);
+    size_t count = jw_members(&writer, metadata, known_members);
     jw_end(&writer);
-    TRY(buf_finish(&text, "unknown fields", reg->diag));
-    if (count > 0)
-        reg->edit->now.extra = buf_view(&text);
+    TRY(buf_finish(&text, "unknown fields", edit->context->diag));
+    edit->now.extra = count > 0 ? buf_view(&text) : STR("");
     return OK;
 }
 
@@ -667,7 +666,7 @@ static status read_document(struct registration *reg)
     TRY(read_files(reg, "statistics", PART_STATISTICS));
     TRY(read_files(reg, "partition-statistics", PART_PARTITION_STATISTICS));
     TRY(read_keys(reg));
-    return read_extra(reg);
+    return table__read_extra(reg->edit, reg->root);
 }
 
 /* A table that replaces another one gets its policies and maintenance marks. */

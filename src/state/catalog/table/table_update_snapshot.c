@@ -353,7 +353,8 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
                              .snapshot = snapshot.id,
                              .is_list = true,
                              .child = json,
-                             .spec_id = edit->now.default_spec_id};
+                             .spec_id = edit->now.default_spec_id,
+                             .moved_from = edit->now.moved_from};
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
     TRY(may_take_files(edit, json, &added.takes_files));
     TRY(choose_delete_checks(edit, snapshot.parent, &added));
