@@ -264,8 +264,9 @@ static status get_table(struct remote *remote, struct arena *arena, struct diag 
     struct str path = remote_object_path(remote, arena, &table->name, "tables");
     const struct remote_request request = {
         .method = "GET",
-        .path = arena_printf(arena, "%.*s%s", STR_ARG(path),
-                             table->snapshot_id == NULL ? "?snapshots=refs" : ""),
+        .path =
+            arena_printf(arena, "%.*s%s", STR_ARG(path),
+                         table->snapshot_id == NULL && !table->loads_all ? "?snapshots=refs" : ""),
         .headers = &wish,
         .header_count = 1};
     TRY(remote_send(remote, &request, arena, diag, out));
@@ -336,6 +337,7 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
         return FAIL(diag, UNSUPPORTED,
                     "the table is encrypted (" PROPERTY_ENCRYPTION_KEY "), and tarn has no keys to "
                     "read or write its files. Use an engine that has them");
+    table->answer = reply.json;
     table->metadata_location = json_text(reply.json, "metadata-location");
     TRY(find_root(remote, arena, diag, table));
     TRY(find_keys(reply.json, table->location, &table->endpoint, arena, diag, &profile, &until_ms));

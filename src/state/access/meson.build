@@ -1,6 +1,6 @@
 access_lib = static_library('access',
   'audit.c', 'begin.c', 'caller.c', 'catalog_check.c', 'changes.c', 'commit_check.c', 'condition.c',
-  'effects.c',
+  'copying.c', 'effects.c',
   'decide.c', 'grants.c', 'grants_scan.c', 'key_range.c', 'keys_check.c',
   'mistakes.c', 'object.c', 'owner.c', 'past.c', 'policy.c', 'privileges.c',
   'questions.c', 'roles.c', 'rows.c', 'rules.c', 'subjects.c', 'tenants.c', 'tokens.c',

@@ -12,6 +12,7 @@
 #include "state/access/work.h"
 
 #include "base/property.h"
+#include "state/access/copying.h"
 #include "state/access/rows.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
@@ -41,6 +42,9 @@ uint32_t access_work_needs(struct str kind, const struct json *input)
     (void)property_as_u64(json_get(input, "grace-ms"), &grace_ms);
     if (str_is(kind, "remove-orphans") && is_real && grace_ms < RETENTION_GRACE_MS)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_OWN;
+    if (right == JOBS_RIGHT_COPY || right == JOBS_RIGHT_MOVE)
+        return PRIVILEGE_MAINTAIN | PRIVILEGE_READ |
+               (right == JOBS_RIGHT_MOVE ? PRIVILEGE_DROP : 0);
     if (right == JOBS_RIGHT_ADOPT)
         return PRIVILEGE_ALTER | PRIVILEGE_WRITE;
     return PRIVILEGE_MAINTAIN | (writes ? PRIVILEGE_WRITE : 0);
@@ -170,7 +174,11 @@ status access_check_work(struct access_context *access, const void *user)
     TRY(scope_of(access, input, &scope));
     access_note(access, &scope);
     TRY(need_each(access, &scope, PRIVILEGE_MAINTAIN));
-    return need_each(access, &scope, access_work_needs(work->kind, input));
+    TRY(need_each(access, &scope, access_work_needs(work->kind, input)));
+    enum jobs_right right = jobs_kind_find(work->kind)->right;
+    return right == JOBS_RIGHT_COPY || right == JOBS_RIGHT_MOVE
+               ? access_check_copy_target(access, input, &scope)
+               : OK;
 }
 
 status access_check_job(struct access_context *access, const void *user)

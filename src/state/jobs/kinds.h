@@ -18,7 +18,9 @@ enum jobs_kind_id {
 enum jobs_right {
     JOBS_RIGHT_MAINTAIN,    /* The task leaves the table's rows as they are. */
     JOBS_RIGHT_REMOVE_ROWS, /* It needs `write` too, unless it is a dry run. */
-    JOBS_RIGHT_ADOPT        /* It needs `alter` and `write`. */
+    JOBS_RIGHT_ADOPT,       /* It needs `alter` and `write`. */
+    JOBS_RIGHT_COPY,        /* It needs `read` too, and privileges at the target. */
+    JOBS_RIGHT_MOVE         /* The same, and `drop`. */
 };
 
 struct jobs_kind {

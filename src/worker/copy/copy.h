@@ -23,9 +23,9 @@ struct copy_options {
 };
 
 struct copy_counts {
-    uint64_t snapshots, manifests_read;
-    uint64_t files, bytes;             /* that were copied, or that a dry run would copy */
-    uint64_t files_found, bytes_found; /* that an earlier attempt or a part had copied */
+    uint64_t snapshots, manifests_read; /* lists are not counted as manifests */
+    uint64_t files, bytes;              /* that were copied, or that a dry run would copy */
+    uint64_t files_found, bytes_found;  /* that an earlier attempt or a part had copied */
     uint64_t files_rewritten, bytes_rewritten;
 };
 
@@ -33,6 +33,9 @@ struct copy_counts {
 struct copy_version {
     struct remote_table table; /* with all its snapshots */
     const struct json *answer; /* the whole LoadTableResult */
+    struct str uuid;           /* A target that does not exist yet will have this one. */
+    bool is_only_seen;         /* The folder of such a target is not reserved. */
+    uint64_t deletions;        /* of a target (struct catalog_copy_target) */
 };
 
 struct table_copy {
@@ -64,7 +67,7 @@ status copy_open_target(struct remote *remote, const struct copy_version *source
                         struct str location, struct arena *arena, struct diag *diag,
                         struct copy_version *target);
 
-/* copy_files.c */
+/* copy_files.c and copy_snapshots.c */
 /* Close the copy also after a failure. */
 status copy_open(struct table_copy *self, struct diag *diag);
 void copy_close(struct table_copy *self);

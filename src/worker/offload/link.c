@@ -76,30 +76,29 @@ static status use_own_keys(struct str root, struct storage_profile *profile, str
     return OK;
 }
 
-static status fetch_keys(struct leader_link *link, struct arena *arena, struct diag *diag,
-                         struct offload_keys *out)
+status leader_link_read_keys(struct str bytes, struct str root, struct arena *arena,
+                             struct diag *diag, struct storage_profile *out, uint64_t *out_until_ms)
 {
-    struct str bytes;
-    TRY(leader_link_send(link, (struct offload_message){OFFLOAD_KEYS}, arena, diag, &bytes));
+    struct offload_keys keys = {storage_profile_empty(STORAGE_FILE)};
     struct codec codec = codec_reader(bytes, arena);
-    offload_code_keys(&codec, out);
+    offload_code_keys(&codec, &keys);
     TRY(codec_finish(&codec, diag));
-    if (out->profile.kind == STORAGE_FILE)
+    *out = keys.profile;
+    *out_until_ms = out->kind == STORAGE_FILE ? 0 : keys.until_ms;
+    if (out->kind == STORAGE_FILE)
         return OK;
-    out->profile.allow_private_endpoint = true; /* The leader knows where its files are. */
-    return out->until_ms > 0
-               ? OK
-               : use_own_keys(link->brief.warehouse.location, &out->profile, arena, diag);
+    out->allow_private_endpoint = true; /* The leader knows where its files are. */
+    return keys.until_ms > 0 ? OK : use_own_keys(root, out, arena, diag);
 }
 
 static status fetch_profile(struct key_source *self, struct arena *arena, struct diag *diag,
                             struct storage_profile *out, uint64_t *out_until_ms)
 {
-    struct offload_keys keys = {storage_profile_empty(STORAGE_FILE)};
-    TRY(fetch_keys(CONTAINER_OF(self, struct leader_keys, base)->link, arena, diag, &keys));
-    *out = keys.profile;
-    *out_until_ms = keys.profile.kind == STORAGE_FILE ? 0 : keys.until_ms;
-    return OK;
+    struct leader_link *link = CONTAINER_OF(self, struct leader_keys, base)->link;
+    struct str bytes;
+    TRY(leader_link_send(link, (struct offload_message){OFFLOAD_KEYS}, arena, diag, &bytes));
+    return leader_link_read_keys(bytes, link->brief.warehouse.location, arena, diag, out,
+                                 out_until_ms);
 }
 
 static void close_source(struct key_source *self)

@@ -23,3 +23,8 @@ status leader_link_open(struct leader_link *link, struct diag *diag, struct obje
 /* Makes sure that the store is the leader's, and fetches the plan into the task's arena. */
 status leader_link_fetch_plan(struct leader_link *link, struct object_store *store,
                               struct diag *diag, struct buf *out);
+/* Reads a struct offload_keys for the warehouse at `root`. If it has no credentials, *out gets
+ * those of this process. */
+status leader_link_read_keys(struct str bytes, struct str root, struct arena *arena,
+                             struct diag *diag, struct storage_profile *out,
+                             uint64_t *out_until_ms);

@@ -1184,6 +1184,48 @@ security:
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/LeaderMessage"}}}}
         default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/copy":
+    "post":
+      operationId: "stepCopy"
+      "tags": ["Workers"]
+      summary: "Checks or commits the work of a task of the kind copy-table or move-table. It is for `tarn worker`."
+      x-access-rule: "TASK_COPY"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/CopyStep"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/copy-target":
+    "post":
+      operationId: "findCopyTarget"
+      "tags": ["Workers"]
+      summary: "Tells `tarn worker` the folder of a copy, and gives it credentials for that folder."
+      x-access-rule: "COPY_TARGET"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/CopyTargetRequest"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/CopyTarget"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/copy-target/reserve":
+    "post":
+      operationId: "reserveCopyTarget"
+      "tags": ["Workers"]
+      summary: "Keeps new tables out of that folder until the copy is complete."
+      x-access-rule: "COPY_TARGET"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/CopyTargetRequest"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
   "/management/v1/file-work":
     "get":
       operationId: "listFileWork"
@@ -1902,6 +1944,39 @@ components:
       properties:
         conditions: {"type": "array", "items": {"$ref": "#/components/schemas/Condition"}}
         complete: {"type": "boolean", "description": "It is false if the caller may not see all conditions."}
+    CopyStep:
+      "type": "object"
+      description: "A step of a copy or a move."
+      additionalProperties: true
+      required: ["fence", "step"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+        "step": {"type": "string", "x-extensible-enum": ["check", "hold", "release", "commit"], "description": "Known values are check, hold, release, commit."}
+        commit: {"description": "It is the metadata of the copy, in a form that is private to tarn."}
+        result: {"description": "The task ends with this result."}
+    CopyTarget:
+      "type": "object"
+      description: "The place of a copy."
+      additionalProperties: true
+      required: ["exists", "root", "location", "table-uuid", "deletions", "keys"]
+      properties:
+        exists: {"type": "boolean"}
+        "root": {"type": "string"}
+        location: {"type": "string"}
+        table-uuid: {"type": "string"}
+        deletions: {"type": "integer", "format": "int64", "description": "It changes whenever tarn deletes files of the copy."}
+        "keys": {"type": "string", "description": "These are the credentials, in a form that is private to tarn."}
+    CopyTargetRequest:
+      "type": "object"
+      description: "The name of a copy, which need not exist."
+      additionalProperties: true
+      required: ["namespace", "table", "source-uuid"]
+      properties:
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "table": {"type": "string"}
+        source-uuid: {"type": "string"}
+        location: {"type": "string", "description": "Without it, the server chooses the folder."}
+        source: {"description": "It has the warehouse, namespace and table of the source."}
     CostDay:
       "type": "object"
       description: "The costs of one day."

@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * copy_files.c - copies data, delete and statistics files, in batches that many threads share.
+ */
+#include "io/net/parallel.h"
+#include "state/catalog/copy/copy.h"
+#include "worker/copy/copy_internal.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+enum {
+    BATCH_FILES = 8192,
+    KNOWN_BYTES = 64, /* of one known file, with its share of the set's slots and growth */
+    SMALL_BYTES = 1 << 10,
+    SMALL_ARENA_BYTES = 1 << 20,
+    FILE_BYTES_MAX = 1 << 30,
+    TAIL_BYTES = 4
+};
+#define NAP_NS UINT64_C(100000000)
+
+struct copy_job {
+    enum relocated_kind kind;
+    struct str from, to;
+    uint64_t bytes;
+    bool is_missing; /* A listing has shown that. */
+    /* Results. */
+    bool was_there;
+    uint64_t new_bytes;
+};
+
+/* --- the copy --- */
+
+static struct str canonical(const struct relocation *self, struct str path, struct arena *arena)
+{
+    struct str out = path;
+    (void)self;
+    if (catalog_file_canonical(arena, path, &out))
+        return out;
+    /* A lack of memory must not pass for a path that has no canonical form. */
+    return arena_alloc(arena, 4 * path.size + SMALL_BYTES) != NULL ? path : (struct str){NULL, 0};
+}
+
+static void report(struct table_copy *self, uint64_t bytes)
+{
+    uint64_t done = self->state->bytes_done += bytes;
+    worker_task_progress(self->task, self->options.is_dry_run ? "counting" : "copying", done,
+                         u64_max(done, self->state->bytes_expected), "bytes");
+}
+
+/* Each piece books its share of time, and sleeps until that share has passed. */
+static status pace(struct transfer *transfer, uint64_t bytes, struct diag *diag)
+{
+    struct table_copy *self = CONTAINER_OF(transfer, struct table_copy, transfer);
+    struct env *env = self->task->env;
+    uint64_t rate = self->options.bytes_per_second, now_ns = env->ops->monotonic_ns(env);
+    uint64_t booked_ns = self->state->paced_until_ns, until_ns = now_ns;
+    while (rate != 0) {
+        until_ns = u64_max(booked_ns, now_ns) + (uint64_t)((double)bytes * 1000000000 / (double)rate);
+        if (atomic_compare_exchange_weak(&self->state->paced_until_ns, &booked_ns, until_ns))
+            break;
+    }
+    for (; now_ns < until_ns; now_ns = env->ops->monotonic_ns(env)) {
+        const struct timespec pause = {0, (long)u64_min(until_ns - now_ns, NAP_NS)};
+        TRY(worker_task_check(self->task, diag));
+        (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &pause, NULL);
+    }
+    report(self, bytes);
+    return worker_task_check(self->task, diag);
+}
+
+/* The source's folder is that of the first run. Otherwise a source that has changed its location
+ * would give old files new paths, and later deletes would miss them. */
+static status find_folders(struct table_copy *self, struct diag *diag)
+{
+    const struct table *target = self->target.table.metadata;
+    struct arena *arena = &self->state->own;
+    struct str from = self->source.table.location;
+    if (target != NULL && str_eq(table_property(target, COPY_PROPERTY_OF), self->source.uuid) &&
+        table_property(target, COPY_PROPERTY_ROOT).size > 0)
+        from = table_property(target, COPY_PROPERTY_ROOT);
+    while (str_ends(from, STR("/")))
+        from.size--;
+    self->relocation.canonical = canonical;
+    from = canonical(&self->relocation, from, arena);
+    if (from.data == NULL)
+        return NO_MEMORY(diag);
+    TRY(TEXT_COPY(arena, self->relocation.from, from, diag));
+    return TEXT_COPY(arena, self->relocation.to, self->target.table.location, diag);
+}
+
+status copy_open(struct table_copy *self, struct diag *diag)
+{
+    struct copy_state *state = self->state = mem_zalloc(sizeof(*state));
+    if (state == NULL)
+        return NO_MEMORY(diag);
+    arena_init(&state->paths, allocator_heap(), SMALL_ARENA_BYTES);
+    arena_init(&state->own, allocator_heap(), SMALL_ARENA_BYTES);
+    arena_init(&state->batch, allocator_heap(), (size_t)BATCH_FILES << 14);
+    state->known_max = (size_t)u64_min(self->task->memory_bytes / 4 / KNOWN_BYTES, ID_SET_MAX / 2);
+    copy__forget_all(self);
+    self->transfer.reads_back = self->options.reads_back;
+    self->transfer.pace = pace;
+    return find_folders(self, diag);
+}
+
+void copy_close(struct table_copy *self)
+{
+    struct copy_state *state = self->state;
+    if (state == NULL)
+        return;
+    id_set_deinit(&state->known);
+    arena_deinit(&state->paths);
+    arena_deinit(&state->own);
+    arena_deinit(&state->batch);
+    mem_free(state);
+    self->state = NULL;
+}
+
+/* --- whole files --- */
+
+status copy__read(struct table_copy *self, const struct copy_version *side, struct str path,
+                  struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct object_store *store = side->table.store;
+    TRY(worker_task_check(self->task, diag));
+    TRY(remote_table_file(&side->table, arena, path, diag, &path));
+    return store->ops->read(store, path, FILE_BYTES_MAX, arena, diag, out);
+}
+
+/* The file that is there has other bytes. Another version of tarn may have written it, and then it
+ * stays (I3). But in a folder, a power cut may also have left zeros or a part of the file. */
+static status keep_or_mend(struct object_store *store, struct str path, struct str bytes,
+                           struct diag *diag, uint64_t *out_bytes)
+{
+    struct object_text text = object_text(bytes);
+    struct str tail = STR("");
+    struct arena arena;
+    status result = OK;
+    TRY(store->ops->size(store, path, diag, out_bytes));
+    if (store->kind != STORAGE_FILE)
+        return OK;
+    arena_init(&arena, allocator_heap(), SMALL_ARENA_BYTES);
+    if (*out_bytes != bytes.size && *out_bytes > TAIL_BYTES)
+        result = store->ops->read_range(store, path, *out_bytes - TAIL_BYTES, TAIL_BYTES, &arena,
+                                        diag, &tail);
+    bool is_whole = tail.size > 0 && str_ends(bytes, tail);
+    arena_deinit(&arena);
+    if (!is_ok(result) || is_whole)
+        return result;
+    *out_bytes = bytes.size;
+    return store->ops->put(store, path, &text.base, diag);
+}
+
+status copy__write(struct table_copy *self, struct str path, struct str bytes, struct diag *diag,
+                   uint64_t *out_bytes)
+{
+    struct object_store *store = self->target.table.store;
+    struct object_text text = object_text(bytes);
+    TRY(worker_task_check(self->task, diag));
+    *out_bytes = bytes.size;
+    status result = store->ops->put_new(store, path, &text.base, diag);
+    if (result.code != STATUS_ALREADY_EXISTS)
+        return result;
+    diag_reset(diag);
+    return keep_or_mend(store, path, bytes, diag, out_bytes);
+}
+
+/* --- one file --- */
+
+struct whole_file {
+    struct parquet_source base;
+    struct str bytes;
+};
+
+static status read_piece(struct parquet_source *source, uint64_t offset, size_t size,
+                         struct arena *arena, struct diag *diag, struct str *out)
+{
+    struct str bytes = CONTAINER_OF(source, struct whole_file, base)->bytes;
+    (void)arena;
+    if (offset > bytes.size || size > bytes.size - offset)
+        return FAIL(diag, INVALID, "a file of position deletes ends early");
+    *out = str_slice(bytes, (size_t)offset, (size_t)offset + size);
+    return OK;
+}
+
+static status rewrite_deletes(struct table_copy *self, struct copy_job *job, struct arena *arena,
+                              struct diag *diag)
+{
+    struct whole_file file = {{read_piece}};
+    struct str made;
+    TRY(pace(&self->transfer, job->bytes, diag));
+    TRY(copy__read(self, &self->source, job->from, arena, diag, &file.bytes));
+    file.base.size_bytes = file.bytes.size;
+    TRY(job->kind == RELOCATED_VECTORS
+            ? relocate_vectors(&self->relocation, file.bytes, arena, diag, &made)
+            : relocate_positions(&self->relocation, &file.base, arena, diag, &made));
+    return copy__write(self, job->to, made, diag, &job->new_bytes);
+}
+
+static status look_for(struct table_copy *self, struct copy_job *job, struct diag *diag)
+{
+    struct object_store *store = self->target.table.store;
+    if (job->was_there || job->is_missing)
+        return OK;
+    status found = store->ops->size(store, job->to, diag, &job->new_bytes);
+    job->was_there = is_ok(found);
+    if (found.code != STATUS_NOT_FOUND)
+        return found;
+    diag_reset(diag);
+    return OK;
+}
+
+static status copy_bytes(struct table_copy *self, struct copy_job *job, struct arena *arena,
+                         struct diag *diag)
+{
+    struct str from;
+    TRY(look_for(self, job, diag));
+    if (job->was_there && job->new_bytes != job->bytes)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the target already has the file %.*s, but with %" PRIu64 " bytes instead of "
+                    "%" PRIu64 ". tarn does not overwrite it",
+                    STR_ARG(str_cut(job->to, 400)), job->new_bytes, job->bytes);
+    TRY(remote_table_file(&self->source.table, arena, job->from, diag, &from));
+    if (job->was_there || self->options.is_dry_run) {
+        report(self, job->bytes);
+        return worker_task_check(self->task, diag);
+    }
+    if (self->options.awaits_files && relocate_folder(&self->relocation, from, arena).data != NULL)
+        return FAIL(diag, UNAVAILABLE, "the bucket has not replicated %.*s yet",
+                    STR_ARG(str_cut(from, 400)));
+    job->new_bytes = job->bytes;
+    return transfer_object(&self->transfer, from, job->to, job->bytes, diag);
+}
+
+static status do_job(void *context, size_t index, struct diag *diag)
+{
+    struct table_copy *self = context;
+    struct copy_job *job = &BUF_ITEMS(self->state->jobs, struct copy_job)[index];
+    struct arena arena;
+    status result = OK;
+    arena_init(&arena, allocator_heap(), self->task->memory_bytes / 2);
+    if (job->kind == RELOCATED_BYTES)
+        result = copy_bytes(self, job, &arena, diag);
+    else if (copy__rewrites(self))
+        result = rewrite_deletes(self, job, &arena, diag);
+    else
+        job->new_bytes = job->bytes;
+    arena_deinit(&arena);
+    return result;
+}
+
+/* --- batches --- */
+
+static void count(struct table_copy *self, const struct copy_job *job)
+{
+    struct copy_counts *counts = &self->counts;
+    struct copy_known *known = copy__find(self, job->to);
+    if (known != NULL)
+        known->bytes = job->new_bytes;
+    if (job->kind != RELOCATED_BYTES) {
+        counts->files_rewritten++;
+        counts->bytes_rewritten += job->new_bytes;
+    } else if (job->was_there) {
+        counts->files_found++;
+        counts->bytes_found += job->bytes;
+    } else {
+        counts->files++;
+        counts->bytes += job->bytes;
+    }
+}
+
+status copy__flush(struct table_copy *self, struct diag *diag)
+{
+    struct copy_state *state = self->state;
+    size_t job_count = BUF_COUNT(state->jobs, struct copy_job);
+    TRY(buf_finish(&state->jobs, "a batch of files", diag));
+    TRY(parallel_run(self->task->requests, job_count, do_job, self, diag));
+    for (size_t i = 0; i < job_count; i++)
+        count(self, &BUF_ITEMS(state->jobs, struct copy_job)[i]);
+    arena_reset(&state->batch);
+    buf_init(&state->jobs, &state->batch, SIZE_MAX);
+    return OK;
+}
+
+status copy__want(struct table_copy *self, enum relocated_kind kind, struct str path,
+                  uint64_t bytes, struct diag *diag)
+{
+    const struct copy_options *options = &self->options;
+    struct copy_state *state = self->state;
+    struct copy_job job = {kind, .bytes = bytes};
+    TRY(copy__place(self, kind, path, diag, &job.to));
+    if (options->part_count != 0 &&
+        (kind != RELOCATED_BYTES || hash128(job.to, 1).low % options->part_count != options->part))
+        return OK;
+    struct copy_known *known = copy__find(self, job.to);
+    if (known != NULL && known->is_complete)
+        return OK;
+    job.was_there = known != NULL;
+    job.new_bytes = known != NULL ? known->bytes : 0;
+    job.is_missing = known == NULL && state->is_listed;
+    TRY(copy__note(self, job.to, diag, &known));
+    if (known != NULL)
+        known->is_complete = true;
+    TRY(TEXT_COPY(&state->batch, job.from, path, diag));
+    TRY(TEXT_COPY(&state->batch, job.to, job.to, diag));
+    buf_append(&state->jobs, &job, sizeof(job));
+    return BUF_COUNT(state->jobs, struct copy_job) < BATCH_FILES ? OK : copy__flush(self, diag);
+}

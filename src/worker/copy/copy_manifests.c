@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * copy_manifests.c - copies manifests in groups. A group is read in parallel, then its files are
+ * copied, and then it is rewritten in parallel (I1).
+ */
+#include "io/net/parallel.h"
+#include "worker/copy/copy_internal.h"
+
+enum { GROUP_MANIFESTS = 512, GROUP_BYTES = 32 << 20, REWRITERS_MAX = 8 };
+
+struct member {
+    const struct manifest_file *line;
+    struct arena arena;
+    struct str bytes;
+    uint64_t new_bytes;
+};
+
+struct group {
+    struct table_copy *copy;
+    const struct copy_version *side;
+    struct member members[GROUP_MANIFESTS];
+    size_t count;
+};
+
+static status read_member(void *context, size_t index, struct diag *diag)
+{
+    struct group *group = context;
+    struct member *member = &group->members[index];
+    return copy__read(group->copy, group->side, member->line->path, &member->arena, diag,
+                      &member->bytes);
+}
+
+/* --- entries --- */
+
+static status take_entry(struct group *group, const struct manifest_entry *entry, struct diag *diag)
+{
+    struct table_copy *self = group->copy;
+    enum relocated_kind kind = RELOCATED_BYTES;
+    struct copy_known *known = NULL;
+    if (entry->size_bytes < 0)
+        return FAIL(diag, INVALID, "a manifest has no size for %.*s",
+                    STR_ARG(str_cut(entry->path, 400)));
+    if (group->side == &self->source) {
+        TRY(relocate_kind_of(entry, diag, &kind));
+        return copy__want(self, kind, entry->path, (uint64_t)entry->size_bytes, diag);
+    }
+    TRY(copy__note(self, entry->path, diag, &known));
+    if (known != NULL)
+        *known = (struct copy_known){(uint64_t)entry->size_bytes, .is_complete = true};
+    return OK;
+}
+
+/* The file of a deleted entry may be gone. If an older snapshot needs it, that snapshot has it. */
+static status take_entries(struct group *group, const struct member *member,
+                           struct manifest *manifest, struct diag *diag)
+{
+    uint64_t live = 0;
+    for (;;) {
+        struct manifest_entry entry = {.format = STR("")};
+        bool found = false;
+        TRY(manifest_next(manifest, diag, &entry, &found));
+        if (!found)
+            break;
+        if (entry.status_of == MANIFEST_DELETED)
+            continue;
+        live++;
+        TRY(take_entry(group, &entry, diag));
+    }
+    return manifest_is_cut(member->line, member->bytes, live)
+               ? FAIL(diag, INVALID, "the manifest %.*s is cut off",
+                      STR_ARG(str_cut(member->line->path, 400)))
+               : OK;
+}
+
+static status walk(struct group *group, const struct member *member, struct diag *diag)
+{
+    struct manifest *manifest = NULL;
+    struct arena arena;
+    arena_init(&arena, allocator_heap(), group->copy->task->memory_bytes / 4);
+    /* Only delete files need the fields that the fast reader skips. */
+    status result = (member->line->content == MANIFEST_DELETES
+                         ? manifest_open_scan
+                         : manifest_open)(&arena, member->bytes, diag, &manifest);
+    if (is_ok(result))
+        result = take_entries(group, member, manifest, diag);
+    manifest_close(manifest);
+    arena_deinit(&arena);
+    return result;
+}
+
+/* --- groups --- */
+
+static status rewrite_member(void *context, size_t index, struct diag *diag)
+{
+    struct group *group = context;
+    struct table_copy *self = group->copy;
+    struct member *member = &group->members[index];
+    struct copy_sizes sizes = copy__sizes(self, &member->arena);
+    struct str made, path;
+    TRY(relocate_manifest(&self->relocation, &sizes.base, member->bytes, &member->arena, diag,
+                          &made));
+    TRY(relocate_path(&self->relocation, RELOCATED_MANIFEST, member->line->path, &member->arena,
+                      diag, &path));
+    TRY(copy__write(self, path, made, diag, &member->new_bytes));
+    arena_reset(&member->arena);
+    return OK;
+}
+
+static status do_group(struct group *group, struct diag *diag)
+{
+    struct table_copy *self = group->copy;
+    TRY(parallel_run(self->task->requests, group->count, read_member, group, diag));
+    self->counts.manifests_read += group->count;
+    for (size_t i = 0; i < group->count; i++)
+        TRY(walk(group, &group->members[i], diag));
+    if (group->side != &self->source)
+        return OK;
+    TRY(copy__flush(self, diag));
+    if (copy__rewrites(self))
+        TRY(parallel_run((uint32_t)u64_min(self->task->requests, REWRITERS_MAX), group->count,
+                         rewrite_member, group, diag));
+    for (size_t i = 0; i < group->count && self->options.part_count == 0; i++) {
+        const struct member *member = &group->members[i];
+        struct str path;
+        TRY(copy__place(self, RELOCATED_MANIFEST, member->line->path, diag, &path));
+        struct copy_known *known = copy__find(self, path);
+        if (known != NULL)
+            known->bytes = member->new_bytes;
+        self->counts.files_rewritten++;
+        self->counts.bytes_rewritten += member->new_bytes;
+    }
+    return OK;
+}
+
+static status do_all(struct table_copy *self, const struct copy_version *side,
+                     const struct manifest_file *lines, size_t count, struct diag *diag)
+{
+    struct group *group = mem_zalloc(sizeof(*group));
+    status result = group == NULL ? NO_MEMORY(diag) : OK;
+    for (size_t at = 0; at < count && is_ok(result);) {
+        group->copy = self;
+        group->side = side;
+        group->count = 0;
+        for (uint64_t bytes = 0;
+             at < count && bytes < GROUP_BYTES && group->count < GROUP_MANIFESTS; at++) {
+            struct member *member = &group->members[group->count++];
+            *member = (struct member){&lines[at],
+                                      .new_bytes = (uint64_t)i64_max(lines[at].length_bytes, 0)};
+            arena_init(&member->arena, allocator_heap(), self->task->memory_bytes / 2);
+            bytes += member->new_bytes;
+        }
+        result = do_group(group, diag);
+        for (size_t i = 0; i < group->count; i++)
+            arena_deinit(&group->members[i].arena);
+    }
+    mem_free(group);
+    return result;
+}
+
+status copy__manifests(struct table_copy *self, const struct manifest_file *lines, size_t count,
+                       struct diag *diag)
+{
+    return do_all(self, &self->source, lines, count, diag);
+}
+
+status copy__learn_manifests(struct table_copy *self, const struct manifest_file *lines,
+                             size_t count, struct diag *diag)
+{
+    return do_all(self, &self->target, lines, count, diag);
+}

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * copy_task.c - the tasks copy-table and move-table.
+ *
+ *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "to-warehouse": "archive"}
+ *
+ * T1  The source is not pinned. If a file is gone because its snapshot has expired meanwhile, the
+ *     task loads the source again, and keeps what it has copied.
+ * T2  A move repeats its copy until a round is short. Only the last round holds the source's
+ *     commits.
+ * T3  A file at the target is trusted by its name and size. So a folder that a user has chosen must
+ *     be empty when the task begins.
+ */
+#include "base/property.h"
+#include "state/access/copying.h"
+#include "worker/copy/copy_internal.h"
+
+#include <inttypes.h>
+
+enum { RELOADS_MAX = 10, ROUNDS_MAX = 20, SHORT_ROUND_MS = 1000, COMMITS_MAX = 5 };
+
+struct job {
+    struct table_copy copy;
+    struct worker_task *task;
+    struct access_copy_target to;
+    struct arena source_arena, target_arena;
+    struct copy_parts parts;
+    bool is_move;
+    uint64_t held_ms; /* when the hold began; 0: there is none */
+};
+
+static uint64_t now_ms(const struct job *job)
+{
+    return job->task->env->ops->monotonic_ns(job->task->env) / 1000000;
+}
+
+static status take_step(struct job *job, const char *step, struct diag *diag)
+{
+    struct worker_task *task = job->task;
+    struct arena *arena = &job->source_arena;
+    struct remote_reply reply;
+    struct json_writer w;
+    struct str path;
+    struct buf body, result;
+    TRY(TEXT_PRINTF(arena, path, diag, "/tasks/%" PRIu64 "/copy", task->fence.task));
+    buf_init(&body, arena, SIZE_MAX);
+    buf_init(&result, arena, SIZE_MAX);
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_put_u64(&w, "fence", task->fence.fence);
+    jw_put_cstr(&w, "step", step);
+    if (strcmp(step, "commit") == 0) {
+        uint64_t held_ms = job->held_ms == 0 ? 0 : now_ms(job) - job->held_ms;
+        TRY(copy__write_result(&job->copy, &job->parts, held_ms, diag, &result));
+        jw_put_raw(&w, "result", buf_view(&result));
+        jw_key(&w, "commit");
+        TRY(copy_write_commit(&job->copy, arena, diag, &w));
+    }
+    jw_end(&w);
+    TRY(buf_finish(&body, "a step of a copy", diag));
+    return remote_manage(task->remote, "POST", path, buf_view(&body), arena, diag, &reply);
+}
+
+/* --- the two tables --- */
+
+static status load_source(struct job *job, struct diag *diag)
+{
+    struct copy_version *source = &job->copy.source;
+    struct str uuid = STR("");
+    if (source->table.metadata != NULL)
+        TRY(TEXT_COPY(job->task->arena, uuid, source->uuid, diag));
+    remote_table_close(&source->table);
+    arena_reset(&job->source_arena);
+    TRY(remote_table_named(job->task->input, diag, &source->table));
+    TRY(copy_load_source(job->task->remote, &job->source_arena, diag, source));
+    return uuid.size == 0 || str_eq(uuid, source->uuid)
+               ? OK
+               : FAIL(diag, ILLEGAL_ARGUMENT, "the source was replaced while it was copied");
+}
+
+static status open_target(struct job *job, struct diag *diag)
+{
+    struct remote_table *table = &job->copy.target.table;
+    const struct catalog_ident *ident = &job->to.ident;
+    if (ident->level_count == 0 || ident->level_count >= NAME_LEVELS_MAX)
+        return FAIL(diag, INVALID, "the namespace of the target must have 1 to %d levels",
+                    NAME_LEVELS_MAX - 1);
+    job->copy.target.is_only_seen = job->copy.options.is_dry_run;
+    table->warehouse = job->to.warehouse;
+    memcpy(table->name.levels, ident->levels, ident->level_count * sizeof(*ident->levels));
+    table->name.levels[ident->level_count] = ident->name;
+    table->name.count = ident->level_count + 1;
+    TRY(copy_open_target(job->task->remote, &job->copy.source, job->to.location, &job->target_arena,
+                         diag, &job->copy.target));
+    if (table->metadata != NULL && str_eq(table->metadata->uuid, job->copy.source.uuid))
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the table already has this location");
+    return copy_open(&job->copy, diag);
+}
+
+/* T3. Any checkpoint says that an earlier attempt has found the folder empty. */
+static status check_folder(struct job *job, struct diag *diag)
+{
+    const struct remote_table *table = &job->copy.target.table;
+    struct worker_task *task = job->task;
+    struct object_page page;
+    if (job->to.location.size == 0 || table->metadata != NULL || task->checkpoint != NULL)
+        return OK;
+    TRY(table->store->ops->list(table->store, table->location, STR(""), task->arena, diag, &page));
+    if (page.count > 0)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the folder %.*s is not empty. Choose another location. If an earlier task has "
+                    "left these files, `tarn job retry` continues that task",
+                    STR_ARG(str_cut(table->location, 300)));
+    return job->copy.options.is_dry_run ? OK : worker_task_checkpoint(task, STR("{}"), diag);
+}
+
+/* --- rounds --- */
+
+/* T1 */
+static status copy_version(struct job *job, struct diag *diag)
+{
+    for (int loads = 0;; loads++) {
+        struct diag why = {.count = 0};
+        struct str version;
+        status result = copy_files(&job->copy, &why);
+        if (result.code != STATUS_NOT_FOUND) {
+            *diag = why;
+            return result;
+        }
+        TRY(TEXT_COPY(job->task->arena, version, job->copy.source.table.metadata_location, diag));
+        TRY(load_source(job, diag));
+        if (loads == RELOADS_MAX || str_eq(version, job->copy.source.table.metadata_location))
+            return FAIL(diag, ILLEGAL_ARGUMENT,
+                        "a file of the table is missing, so nothing was committed. `tarn table "
+                        "verify --all` lists the snapshots that have lost files. %s",
+                        diag_message(&why, result.code));
+        worker_task_log(job->task, LOG_INFO, "a file is gone, so the table was loaded again");
+    }
+}
+
+/* T2 */
+static status catch_up(struct job *job, struct diag *diag)
+{
+    for (int round = 0; round < ROUNDS_MAX; round++) {
+        uint64_t began_ms = now_ms(job);
+        TRY(load_source(job, diag));
+        TRY(copy_version(job, diag));
+        if (now_ms(job) - began_ms < SHORT_ROUND_MS)
+            break;
+    }
+    return OK;
+}
+
+static status try_switch(struct job *job, struct diag *diag)
+{
+    TRY(take_step(job, "hold", diag));
+    job->held_ms = now_ms(job);
+    TRY(load_source(job, diag));
+    TRY(copy_version(job, diag));
+    return take_step(job, "commit", diag);
+}
+
+static status move(struct job *job, struct diag *diag)
+{
+    for (int tries = 1;; tries++) {
+        TRY(catch_up(job, diag));
+        status result = try_switch(job, diag);
+        if (is_ok(result))
+            return OK;
+        (void)is_ok(take_step(job, "release", NULL));
+        if (result.code != STATUS_COMMIT_FAILED || tries == COMMITS_MAX)
+            return result;
+        worker_task_log(job->task, LOG_INFO, "the switch is tried again: %s",
+                        diag_message(diag, result.code));
+        diag_reset(diag);
+    }
+}
+
+static status run(struct job *job, struct diag *diag)
+{
+    struct worker_task *task = job->task;
+    bool is_part = job->copy.options.part_count != 0;
+    TRY(access_copy_target_read(task->input, task->arena, diag, &job->to));
+    TRY(copy__collect(task, diag, &job->parts));
+    TRY(take_step(job, "check", diag));
+    TRY(load_source(job, diag));
+    TRY(open_target(job, diag));
+    if (!is_part)
+        TRY(check_folder(job, diag));
+    TRY(copy__share(&job->copy, diag));
+    TRY(copy_version(job, diag));
+    if (!copy__rewrites(&job->copy))
+        return copy__write_result(&job->copy, &job->parts, 0, diag, &task->result);
+    worker_task_log(task, LOG_INFO, "copied %" PRIu64 " files to %.*s", job->copy.counts.files,
+                    STR_ARG(job->copy.relocation.to));
+    TRY(job->is_move ? move(job, diag) : take_step(job, "commit", diag));
+    task->has_ended = true;
+    return OK;
+}
+
+static status copy_or_move(struct worker_task *task, bool is_move, struct diag *diag)
+{
+    const struct json *part = json_get(task->input, "part");
+    struct job job = {.copy.task = task, .task = task, .is_move = is_move};
+    struct copy_options *options = &job.copy.options;
+    options->is_dry_run = property_flag(task->input, "dry-run", false);
+    options->reads_back = property_flag(task->input, "read-back", false);
+    (void)property_as_u64(json_get(task->input, "bytes-per-second"), &options->bytes_per_second);
+    options->part = (uint32_t)json_u64_or(part, "number", 0);
+    options->part_count =
+        part == NULL ? 0 : (uint32_t)u64_max(json_u64_or(part, "count", 1) & 0xFFFF, 1);
+    arena_init(&job.source_arena, allocator_heap(), task->memory_bytes);
+    arena_init(&job.target_arena, allocator_heap(), task->memory_bytes);
+    status result = run(&job, diag);
+    copy_close(&job.copy);
+    remote_table_close(&job.copy.source.table);
+    remote_table_close(&job.copy.target.table);
+    arena_deinit(&job.source_arena);
+    arena_deinit(&job.target_arena);
+    return result;
+}
+
+status worker_copy_table(struct worker_task *task, struct diag *diag)
+{
+    return copy_or_move(task, false, diag);
+}
+
+status worker_move_table(struct worker_task *task, struct diag *diag)
+{
+    return copy_or_move(task, true, diag);
+}
