@@ -4,6 +4,7 @@
  */
 #include "cli/task.h"
 
+#include "base/words.h"
 #include "cli/args.h"
 #include "cli/signals.h"
 #include "cli/verb.h"
@@ -38,6 +39,12 @@ static void show_progress(struct cli *cli, const struct json *task)
     if (total > 0)
         (void)fprintf(cli->err, "[%.*s] ", WIDTH, bar + WIDTH - full);
     print_safe(cli->err, phase);
+    if (total > 0 && str_is(json_text(progress, "unit"), "bytes")) {
+        (void)fprintf(cli->err, " %s of %s", words_of_bytes((int64_t)done).text,
+                      words_of_bytes((int64_t)total).text);
+        (void)fflush(cli->err);
+        return;
+    }
     if (total > 0)
         (void)fprintf(cli->err, " %" PRIu64 " of %" PRIu64 " ", done, total);
     else if (done > 0)
@@ -141,7 +148,7 @@ int task_wait(struct cli *cli, const char *task, bool is_own, struct reply *out)
             told = true;
         }
         told_of_parts = told_of_parts || tell_if_parts_stuck(cli, task, out->json);
-        if (is_own && signals_wait((uint32_t)pause_ms)) {
+        if (is_own && (cli->is_interrupted || signals_wait((uint32_t)pause_ms))) {
             cli->is_interrupted = true;
             exit_code = give_up(&client, task);
             break;
@@ -197,7 +204,7 @@ status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *dia
 static status write_task(struct cli *cli, const struct table_task *task, const struct name *name,
                          bool is_confirmed, struct buf *out, struct diag *diag)
 {
-    bool is_table = cli->args->word_count > 0;
+    bool is_table = task->names_table || cli->args->word_count > 0;
     const char *warehouse = client_warehouse_given(cli);
     struct json_writer w;
     json_writer_init(&w, out);
@@ -304,12 +311,34 @@ static int submit(struct cli *cli, const struct table_task *task, const struct n
     return exit_code;
 }
 
+int table_task_submit(struct cli *cli, const struct table_task *task, const struct name *name,
+                      const char **out_id)
+{
+    struct reply reply = {.status_code = 0};
+    int exit_code = submit(cli, task, name, &reply);
+    *out_id = exit_code == CLI_OK ? id_of(cli, &reply) : NULL;
+    return exit_code;
+}
+
+int table_task_finish(struct cli *cli, const char *id, const struct json **out)
+{
+    struct reply reply = {.status_code = 0};
+    int exit_code = task_wait(cli, id, true, &reply);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = task_outcome(cli, &reply);
+    if (cli->dry_run)
+        forget(cli, id);
+    if (exit_code == CLI_OK)
+        *out = json_get(reply.json, "result");
+    return exit_code;
+}
+
 int table_task_run(struct cli *cli, const struct table_task *task, const struct json **out)
 {
     struct diag diag = {.count = 0};
     struct name name = {.count = 0};
-    struct reply reply = {.status_code = 0};
-    const char *namespace = args_get(cli->args, "in");
+    const char *namespace = args_get(cli->args, "in"), *id = NULL;
     int exit_code = client_refuse_past(cli);
     if (exit_code == CLI_OK && cli->args->word_count > 0)
         exit_code = look_for_table(cli, &name);
@@ -320,18 +349,10 @@ int table_task_run(struct cli *cli, const struct table_task *task, const struct 
         result = name_parse(cli->arena, str_from(namespace), &diag, &name);
     if (!is_ok(result))
         return print_status(cli, result, &diag, NULL);
-    exit_code = submit(cli, task, &name, &reply);
+    exit_code = table_task_submit(cli, task, &name, &id);
     if (exit_code == CLI_OK)
-        exit_code = task_wait(cli, id_of(cli, &reply), true, &reply);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    exit_code = task_outcome(cli, &reply);
-    if (cli->dry_run)
-        forget(cli, id_of(cli, &reply));
-    if (exit_code != CLI_OK)
-        return exit_code;
-    *out = json_get(reply.json, "result");
-    if (cli->format != CLI_TABLE && !task->is_quiet)
+        exit_code = table_task_finish(cli, id, out);
+    if (exit_code == CLI_OK && cli->format != CLI_TABLE && !task->is_quiet)
         print_json_value(cli, *out);
-    return CLI_OK;
+    return exit_code;
 }

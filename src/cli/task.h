@@ -19,10 +19,16 @@ struct table_task {
     const char *kind; /* a name in state/jobs/kinds.def */
     /* Members of the input beside the table's name and "dry-run"; may be NULL. */
     status (*write)(struct cli *cli, struct json_writer *w, struct diag *diag);
-    bool is_quiet; /* Its result is not printed. */
+    bool is_quiet;    /* Its result is not printed. */
+    bool names_table; /* Its name is a table's, even if the command has no argument. */
 };
 /* Makes a task for the table that the first argument names, else for the namespace of --in or the
  * warehouse, and waits for it. A task that goes below the table's policy needs a confirmation, or
  * --yes. `out` is the result of a task that succeeded; with -o json it is
  * printed already. */
 int table_task_run(struct cli *cli, const struct table_task *task, const struct json **out);
+/* Its two halves, for a command with many tasks. Once a signal has ended the wait for one task, the
+ * others are cancelled. */
+int table_task_submit(struct cli *cli, const struct table_task *task, const struct name *name,
+                      const char **out_id);
+int table_task_finish(struct cli *cli, const char *id, const struct json **out);
