@@ -108,7 +108,7 @@ void checksum_add(struct checksum_run *run, struct str bytes)
         run->crc = crc_add(run->crc, UINT64_C(0x9a6c9329ac4bc9b5), UINT64_MAX, bytes);
         break;
     case CHECKSUM_MD5:
-    case CHECKSUM_MD5_OF_PARTS: md5_add(&run->md5, bytes); break;
+    case CHECKSUM_MD5_OF_PARTS: md5_pool_add(run->pool, &run->md5, bytes); break;
     }
 }
 

@@ -4,7 +4,7 @@
  * checksum.h - the checksums that storages keep for their objects: read from headers, and computed
  * over bytes that come in pieces.
  */
-#include "io/object_store/md5.h"
+#include "io/object_store/md5_pool.h"
 
 enum checksum_kind {
     CHECKSUM_NONE,
@@ -31,6 +31,7 @@ struct checksum_run {
     uint64_t crc;
     struct md5 md5, of_parts;
     uint32_t part_count;
+    struct md5_pool *pool; /* may be set after the beginning */
 };
 struct checksum_run checksum_begin(enum checksum_kind kind);
 void checksum_add(struct checksum_run *run, struct str bytes);

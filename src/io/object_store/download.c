@@ -95,6 +95,7 @@ static status begin_sum(struct download *self, struct diag *diag)
     if (self->facts.checksum.kind == CHECKSUM_MD5_OF_PARTS)
         TRY(find_parts(self, diag));
     self->run = checksum_begin(self->facts.checksum.kind);
+    self->run.pool = &self->transfer->pool;
     return OK;
 }
 

@@ -131,7 +131,7 @@ static status make_room(struct http_store_piece *piece, size_t max, struct diag 
 {
     if (piece->size < piece->capacity)
         return OK;
-    size_t wanted = piece->capacity == 0 ? FIRST_PIECE_BYTES : piece->capacity * 4;
+    size_t wanted = piece->capacity == 0 ? FIRST_PIECE_BYTES : piece->capacity * 32;
     wanted = wanted > max ? max : wanted;
     char *grown = mem_realloc(piece->data, wanted);
     if (grown == NULL)

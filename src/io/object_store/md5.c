@@ -19,32 +19,101 @@ static const uint32_t sines[64] = {
 static const unsigned char shifts[4][4] = {
     {7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23}, {6, 10, 15, 21}};
 
-static void add_block(uint32_t state[4], const void *block)
+static const unsigned char firsts[4] = {0, 1, 5, 0};
+static const unsigned char strides[4] = {1, 5, 3, 7};
+
+/* Step `i` of 64 on the four words of `s`, which are numbers or vectors of them. In an unrolled
+ * loop every index is a constant, which makes it several times faster. */
+#define STEP(s, words, i)                                                                          \
+    do {                                                                                           \
+        __typeof__((s)[0]) b = (s)[(65 - (i)) % 4], c = (s)[(66 - (i)) % 4],                       \
+                           d = (s)[(67 - (i)) % 4];                                                \
+        __typeof__(b) sum = (s)[(64 - (i)) % 4] + sines[i] +                                       \
+                            (words)[(firsts[(i) / 16] + strides[(i) / 16] * (i)) % 16];            \
+        unsigned shift = shifts[(i) / 16][(i) % 4];                                                \
+        sum += (i) < 16   ? d ^ (b & (c ^ d))                                                      \
+               : (i) < 32 ? (c & ~d) + (b & d)                                                     \
+               : (i) < 48 ? b ^ (c ^ d)                                                            \
+                          : c ^ (b | ~d);                                                          \
+        (s)[(64 - (i)) % 4] = b + (sum << shift | sum >> (32 - shift));                            \
+    } while (0)
+
+static uint32_t word_at(const char *bytes)
 {
-    static const unsigned char firsts[4] = {0, 1, 5, 0};
-    static const unsigned char strides[4] = {1, 5, 3, 7};
+    uint32_t word;
+    memcpy(&word, bytes, sizeof(word));
+    return le32toh(word);
+}
+
+static void add_block(uint32_t state[4], const char *block)
+{
     uint32_t words[16];
-    uint32_t a = state[0], b = state[1], c = state[2], d = state[3];
-    memcpy(words, block, sizeof(words));
-    /* Unrolled, every index is a constant, which makes the loop several times faster. */
+    uint32_t s[4] = {state[0], state[1], state[2], state[3]};
+#pragma GCC unroll 16
+    for (size_t i = 0; i < 16; i++)
+        words[i] = word_at(block + 4 * i);
+#pragma GCC unroll 64
+    for (unsigned i = 0; i < 64; i++)
+        STEP(s, words, i);
+#pragma GCC unroll 4
+    for (size_t i = 0; i < 4; i++)
+        state[i] += s[i];
+}
+
+/* Every supported processor has vectors of four words. Two of them keep it busy. */
+typedef uint32_t quad __attribute__((vector_size(16)));
+
+static void gather(const char *const data[4], size_t at, quad out[16])
+{
+#pragma GCC unroll 16
+    for (size_t i = 0; i < 16; i++, at += 4)
+        out[i] = (quad){word_at(data[0] + at), word_at(data[1] + at), word_at(data[2] + at),
+                        word_at(data[3] + at)};
+}
+
+static void add_blocks(quad state[2][4], const char *const data[MD5_LANES], size_t at)
+{
+    quad low_words[16], high_words[16];
+    quad low[4] = {state[0][0], state[0][1], state[0][2], state[0][3]};
+    quad high[4] = {state[1][0], state[1][1], state[1][2], state[1][3]};
+    gather(data, at, low_words);
+    gather(data + 4, at, high_words);
 #pragma GCC unroll 64
     for (unsigned i = 0; i < 64; i++) {
-        unsigned round = i / 16;
-        unsigned shift = shifts[round][i % 4];
-        uint32_t sum = a + sines[i] + le32toh(words[(firsts[round] + strides[round] * i) % 16]);
-        sum += round == 0   ? d ^ (b & (c ^ d))
-               : round == 1 ? (c & ~d) + (b & d)
-               : round == 2 ? b ^ (c ^ d)
-                            : c ^ (b | ~d);
-        a = d;
-        d = c;
-        c = b;
-        b += sum << shift | sum >> (32 - shift);
+        STEP(low, low_words, i);
+        STEP(high, high_words, i);
     }
-    state[0] += a;
-    state[1] += b;
-    state[2] += c;
-    state[3] += d;
+#pragma GCC unroll 4
+    for (size_t i = 0; i < 4; i++) {
+        state[0][i] += low[i];
+        state[1][i] += high[i];
+    }
+}
+
+void md5_add_together(struct md5 *const *sums, const char *const *data, size_t count, size_t size)
+{
+    enum { WORTHWHILE = 3 };
+    const char *lanes[MD5_LANES];
+    quad state[2][4];
+    ASSERT(count > 0 && count <= MD5_LANES && size % MD5_BLOCK_SIZE == 0);
+    if (count < WORTHWHILE) {
+        for (size_t k = 0; k < count; k++)
+            md5_add(sums[k], (struct str){data[k], size});
+        return;
+    }
+    for (size_t k = 0; k < MD5_LANES; k++) { /* Spare lanes repeat others. */
+        ASSERT(sums[k % count]->size % MD5_BLOCK_SIZE == 0);
+        lanes[k] = data[k % count];
+        for (size_t i = 0; i < 4; i++)
+            state[k / 4][i][k % 4] = sums[k % count]->state[i];
+    }
+    for (size_t at = 0; at < size; at += MD5_BLOCK_SIZE)
+        add_blocks(state, lanes, at);
+    for (size_t k = 0; k < count; k++) {
+        for (size_t i = 0; i < 4; i++)
+            sums[k]->state[i] = state[k / 4][i][k % 4];
+        sums[k]->size += size;
+    }
 }
 
 struct md5 md5_begin(void)
@@ -60,7 +129,7 @@ void md5_add(struct md5 *md5, struct str bytes)
         if (size < MD5_BLOCK_SIZE)
             memcpy(md5->block + have, bytes.data, size);
         if (have + size == MD5_BLOCK_SIZE)
-            add_block(md5->state, have == 0 ? (const void *)bytes.data : md5->block);
+            add_block(md5->state, have == 0 ? bytes.data : md5->block);
         md5->size += size;
         bytes = (struct str){bytes.data + size, bytes.size - size};
     }

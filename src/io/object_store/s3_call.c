@@ -119,8 +119,11 @@ static status authorize(struct s3_store *store, const struct cloud_keys *keys, s
         return check_headers(call, diag);
     }
     sigv4_date(now_s, date);
-    TRY(digest_sha256(call->body, diag, hash));
-    struct str hex = hex_encode(arena, hash, sizeof(hash));
+    struct str hex = STR("UNSIGNED-PAYLOAD");
+    if (!call->is_unsigned) {
+        TRY(digest_sha256(call->body, diag, hash));
+        hex = hex_encode(arena, hash, sizeof(hash));
+    }
     struct sigv4_key key = {.dialect = store->is_google ? SIGV4_GOOGLE : SIGV4_AWS,
                             .access_key_id = keys->access_key_id,
                             .secret_access_key = keys->secret_access_key,

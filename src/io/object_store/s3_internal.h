@@ -27,7 +27,8 @@ struct s3_store {
     bool is_amazon;  /* by the address that is used, which the environment may have set */
     bool has_bearer; /* Google with an access token in place of signatures */
     struct cloud_clock clock;
-    _Atomic bool needs_equal_parts; /* learned from a refusal (s3_copy.c) */
+    _Atomic bool needs_equal_parts;        /* learned from a refusal (s3_copy.c) */
+    _Atomic bool checks_crc, needs_hashes; /* learned from answers (s3_body.c) */
 };
 
 enum { S3_HEADERS_MAX = 16, S3_URL_MAX = 8192, S3_PARTS_MAX = 10000 };
@@ -39,12 +40,13 @@ struct s3_call {
     size_t header_count;
     struct str body;
     size_t answer_bytes_max;
-    struct str path; /* encoded; empty: that of the bucket and the key */
-    bool is_new;     /* the object must not exist yet: If-None-Match */
-    bool is_long;    /* may take minutes */
-    bool has_result; /* with status 200 the body has an ETag, or an error like any other */
-    bool is_once;    /* not repeated: the caller continues from what the storage has */
-    bool is_final;   /* 409 is final: another write was faster, and a new upload must begin */
+    struct str path;  /* encoded; empty: that of the bucket and the key */
+    bool is_new;      /* the object must not exist yet: If-None-Match */
+    bool is_long;     /* may take minutes */
+    bool has_result;  /* with status 200 the body has an ETag, or an error like any other */
+    bool is_once;     /* not repeated: the caller continues from what the storage has */
+    bool is_unsigned; /* the signature does not cover the body */
+    bool is_final;    /* 409 is final: another write was faster, and a new upload must begin */
 };
 
 /* Adds a header; `name` is what follows "x-amz-" or "x-goog-". */
@@ -65,6 +67,14 @@ status s3__key_or_marker(const struct s3_store *store, struct str location, stru
 /* A vendor header of an answer. */
 struct str s3__vendor_get(const struct s3_store *store, const struct transport_answer *answer,
                           const char *name);
+
+/* s3_body.c. `is_whole`: the body is an object, and not a part of one. */
+bool s3__may_skip_hashes(struct s3_store *store, struct str body, bool is_whole);
+/* As s3__call. Unless the answer counts, the caller must send the request in the usual way. */
+status s3__call_with_crc(struct s3_store *store, struct s3_call call, struct arena *arena,
+                         struct diag *diag, struct transport_answer *out, bool *out_counts);
+/* Whether the answer confirms the CRC that was sent. The store remembers that. */
+bool s3__note_crc(struct s3_store *store, const struct transport_answer *answer, struct str crc);
 
 status s3__put(struct object_store *self, struct str location, struct object_source *source,
                struct diag *diag);
@@ -87,6 +97,7 @@ struct s3_upload {
     struct str source_version;       /* empty: any */
     bool is_new;
     bool has_invalid_part; /* the storage said so at the completion */
+    bool has_crcs;         /* in place of hashes (s3_body.c) */
     struct arena arena;
     struct str id; /* encoded for a query */
     struct str mark;

@@ -18,6 +18,8 @@
 #include "io/net/digest.h"
 #include "io/object_store/s3_internal.h"
 
+#include <stdatomic.h>
+
 enum { ARENA_BYTES = 16 << 20, PART_ARENA_BYTES = 1 << 20, ANSWER_MAX = 64 << 10 };
 
 static status failed(const struct s3_upload *upload, const struct transport_answer *answer,
@@ -53,44 +55,60 @@ status s3_upload__begin(struct s3_upload *upload, struct diag *diag)
     return OK;
 }
 
-/* Sends a part and notes its ETag, which a copy has in its answer's body. */
-static status send_part(struct s3_upload *upload, struct s3_call *call, struct arena *arena,
-                        struct diag *diag)
+/* Makes `call` the request for the next part. */
+static status aim(const struct s3_upload *upload, struct s3_call *call, struct arena *arena,
+                  struct diag *diag)
 {
-    struct transport_answer answer;
-    uint32_t number = upload->part_count + 1;
-    if (number > S3_PARTS_MAX)
+    if (upload->part_count == S3_PARTS_MAX)
         return FAIL(diag, TOO_LARGE, "cannot write %.*s: it has more than %d parts",
                     STR_ARG(upload->location), S3_PARTS_MAX);
     call->method = "PUT";
     call->key = upload->key;
-    call->query = arena_printf(arena, "partNumber=%u&uploadId=%.*s", number, STR_ARG(upload->id));
     call->answer_bytes_max = ANSWER_MAX;
-    if (call->query.data == NULL)
-        return NO_MEMORY(diag);
-    TRY(s3__call(upload->store, call, arena, diag, &answer));
-    struct str etag = call->has_result ? xml_find(answer.body, "ETag", arena)
-                                       : transport_header_get(&answer, "etag");
-    if (answer.status_code != 200 || etag.size == 0)
-        return failed(upload, &answer, arena, diag);
-    buf_printf(&upload->parts, "<Part><PartNumber>%u</PartNumber><ETag>", number);
+    return TEXT_PRINTF(arena, call->query, diag, "partNumber=%u&uploadId=%.*s",
+                       upload->part_count + 1, STR_ARG(upload->id));
+}
+
+/* Notes the part's ETag, which a copy has in its answer's body. */
+static status note_part(struct s3_upload *upload, const struct transport_answer *answer,
+                        bool is_copy, struct arena *arena, struct diag *diag)
+{
+    struct str etag =
+        is_copy ? xml_find(answer->body, "ETag", arena) : transport_header_get(answer, "etag");
+    if (answer->status_code != 200 || etag.size == 0)
+        return failed(upload, answer, arena, diag);
+    buf_printf(&upload->parts, "<Part><PartNumber>%u</PartNumber><ETag>", ++upload->part_count);
     xml_escape(&upload->parts, etag);
     buf_str(&upload->parts, STR("</ETag></Part>"));
-    upload->part_count = number;
     return OK;
+}
+
+/* An object that must be new needs the MD5 anyway, to be compared with one that exists. */
+static status send_part(struct s3_upload *upload, struct str body, struct arena *arena,
+                        struct diag *diag)
+{
+    struct transport_answer answer;
+    unsigned char md5[DIGEST_MD5_SIZE];
+    struct s3_call call = {.body = body};
+    bool is_sent = false;
+    TRY(aim(upload, &call, arena, diag));
+    if (!upload->is_new && s3__may_skip_hashes(upload->store, body, false))
+        TRY(s3__call_with_crc(upload->store, call, arena, diag, &answer, &is_sent));
+    upload->has_crcs |= is_sent;
+    if (!is_sent) {
+        TRY(digest_md5(body, diag, md5));
+        TRY(parts_sent_add(&upload->sent, md5, body.size, diag));
+        s3_call__header(&call, STR("content-md5"), base64_encode(arena, md5, sizeof(md5)));
+        TRY(s3__call(upload->store, &call, arena, diag, &answer));
+    }
+    return note_part(upload, &answer, false, arena, diag);
 }
 
 status s3_upload__part(struct s3_upload *upload, struct str body, struct diag *diag)
 {
     struct arena arena;
-    unsigned char md5[DIGEST_MD5_SIZE];
-    struct s3_call call = {.body = body};
-    TRY(digest_md5(body, diag, md5));
     arena_init(&arena, allocator_heap(), PART_ARENA_BYTES);
-    s3_call__header(&call, STR("content-md5"), base64_encode(&arena, md5, sizeof(md5)));
-    status result = send_part(upload, &call, &arena, diag);
-    if (is_ok(result))
-        result = parts_sent_add(&upload->sent, md5, body.size, diag);
+    status result = send_part(upload, body, &arena, diag);
     arena_deinit(&arena);
     return result;
 }
@@ -99,13 +117,18 @@ status s3_upload__copy(struct s3_upload *upload, struct str source_key, uint64_t
                        uint64_t size, struct diag *diag)
 {
     const struct s3_store *store = upload->store;
+    struct transport_answer answer;
     struct arena arena;
     struct s3_call call = {.is_long = true, .has_result = true};
     arena_init(&arena, allocator_heap(), PART_ARENA_BYTES);
     s3__add_copy_source(upload, source_key, &call, &arena);
     s3_call__vendor(store, &call, &arena, "copy-source-range",
                     http_store_range(offset, size, &arena));
-    status result = send_part(upload, &call, &arena, diag);
+    status result = aim(upload, &call, &arena, diag);
+    if (is_ok(result))
+        result = s3__call(upload->store, &call, &arena, diag, &answer);
+    if (is_ok(result))
+        result = note_part(upload, &answer, true, &arena, diag);
     arena_deinit(&arena);
     return result;
 }
@@ -129,6 +152,19 @@ static struct s3_call call_about(struct s3_upload *upload, const char *method)
                             .answer_bytes_max = ANSWER_MAX};
 }
 
+/* A storage may accept the CRCs of parts, and then miss them in the list. */
+static status refused(struct s3_upload *upload, const struct transport_answer *answer,
+                      struct diag *diag)
+{
+    if (answer->status_code != 400 || !upload->has_crcs)
+        return failed(upload, answer, &upload->arena, diag);
+    atomic_store(&upload->store->needs_hashes, true);
+    return FAIL(
+        diag, UNAVAILABLE,
+        "could not write %.*s: the storage refused its parts; the next upload has other checksums",
+        STR_ARG(upload->location));
+}
+
 static status complete(struct s3_upload *upload, struct diag *diag)
 {
     struct transport_answer answer;
@@ -147,7 +183,7 @@ static status complete(struct s3_upload *upload, struct diag *diag)
     if (is_ok(result) && answer.status_code != 200) {
         upload->has_invalid_part =
             str_is(xml_find(answer.body, "Code", &upload->arena), "InvalidPart");
-        result = failed(upload, &answer, &upload->arena, diag);
+        result = refused(upload, &answer, diag);
     }
     if (is_ok(result) || !s3_upload__is_there(upload))
         return result;
@@ -199,5 +235,5 @@ status s3__put_parts(struct s3_store *store, struct str key, struct str location
     if (is_ok(result))
         result = put_parts(&upload, piece, source, diag);
     result = s3_upload__end(&upload, result, diag);
-    return parts_settle_sent(&store->base, location, &upload.sent, result, diag);
+    return is_new ? parts_settle_sent(&store->base, location, &upload.sent, result, diag) : result;
 }

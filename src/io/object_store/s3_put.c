@@ -13,9 +13,9 @@
 
 enum { CALL_ARENA_BYTES = 4 << 20 };
 
-static void add_checksum(const struct s3_store *store, struct s3_call *call, struct arena *arena)
+static void add_checksum(const struct s3_store *store, struct s3_call *call, struct str crc,
+                         struct arena *arena)
 {
-    struct str crc = s3__crc_text(crc32c(0, call->body), arena);
     if (crc.data == NULL || !store->is_google)
         s3_call__vendor(store, call, arena, "checksum-crc32c", crc);
     else
@@ -29,8 +29,15 @@ static status put_whole(struct s3_store *store, struct str key, struct str locat
     struct s3_call call = {.method = "PUT", .key = key, .body = body, .is_new = is_new};
     s3__add_properties(store, &call, STR(""), arena);
     s3__add_tags(store, &call, arena);
-    add_checksum(store, &call, arena);
+    bool is_done = false;
+    if (!is_new && s3__may_skip_hashes(store, body, true))
+        TRY(s3__call_with_crc(store, call, arena, diag, &answer, &is_done));
+    if (is_done)
+        return OK;
+    struct str crc = s3__crc_text(crc32c(0, body), arena);
+    add_checksum(store, &call, crc, arena);
     TRY(s3__call(store, &call, arena, diag, &answer));
+    (void)s3__note_crc(store, &answer, crc);
     return answer.status_code == 200
                ? OK
                : http_store_fail(&store->profile, &answer, "write", location, arena, diag);

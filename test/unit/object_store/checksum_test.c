@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -52,6 +53,50 @@ static void md5_is_openssls_wherever_it_is_cut(void **state)
     }
 }
 
+struct hasher {
+    struct md5_pool *pool;
+    struct str bytes;
+    unsigned char found[MD5_SIZE];
+};
+
+static void *hash_in_pool(void *context)
+{
+    struct hasher *hasher = context;
+    struct md5 md5 = md5_begin();
+    size_t cut = hasher->bytes.size / 3;
+    md5_pool_add(hasher->pool, &md5, str_slice(hasher->bytes, 0, cut));
+    md5_pool_add(hasher->pool, &md5, str_from_pos(hasher->bytes, cut));
+    md5_end(&md5, hasher->found);
+    return NULL;
+}
+
+static void md5s_that_are_computed_together_stay_apart(void **state)
+{
+    enum { THREADS = 20, SIZE = 4 << 20 };
+    static char text[SIZE];
+    struct md5_pool pool = {.is_hashing = true}; /* All threads must queue at first. */
+    struct hasher hashers[THREADS];
+    pthread_t threads[THREADS];
+    unsigned char wanted[DIGEST_MD5_SIZE];
+    (void)state;
+    for (size_t i = 0; i < SIZE; i++)
+        text[i] = (char)(i * 37 + i / 1001);
+    for (size_t i = 0; i < THREADS; i++) {
+        hashers[i] = (struct hasher){&pool, {text + i, SIZE - i * 100003}};
+        assert_int_equal(pthread_create(&threads[i], NULL, hash_in_pool, &hashers[i]), 0);
+    }
+    (void)usleep(50000);
+    pthread_mutex_lock(&pool.lock);
+    pool.is_hashing = false;
+    pthread_cond_broadcast(&pool.has_ended);
+    pthread_mutex_unlock(&pool.lock);
+    for (size_t i = 0; i < THREADS; i++) {
+        assert_int_equal(pthread_join(threads[i], NULL), 0);
+        assert_true(is_ok(digest_md5(hashers[i].bytes, NULL, wanted)));
+        assert_memory_equal(hashers[i].found, wanted, MD5_SIZE);
+    }
+}
+
 static void other_texts_are_no_checksums(void **state)
 {
     static const char *const etags[] = {"",
@@ -75,6 +120,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(crcs_have_their_check_values),
                                        cmocka_unit_test(md5_is_openssls_wherever_it_is_cut),
+                                       cmocka_unit_test(md5s_that_are_computed_together_stay_apart),
                                        cmocka_unit_test(other_texts_are_no_checksums)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

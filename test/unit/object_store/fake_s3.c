@@ -5,13 +5,16 @@
  */
 #include "fake_s3.h"
 
+#include "base/base64.h"
 #include "base/buf.h"
+#include "base/crc32c.h"
 #include "base/hex.h"
 #include "base/percent.h"
 #include "fake_http.h"
 #include "io/cloud/xml.h"
 #include "io/net/digest.h"
 
+#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -56,6 +59,8 @@ struct fake_s3 {
     bool needs_equal_parts;
     bool charges_requester;
     bool damages_writes;
+    bool ignores_crcs;
+    bool needs_signed_bodies;
     int ahead_s;
     int misdated_s;
     int delay_ms;
@@ -79,9 +84,19 @@ static bool payload_is_right(struct request *request)
 {
     unsigned char hash[DIGEST_SHA256_SIZE];
     struct str told = fake_header(request, "x-amz-content-sha256");
+    if (str_is(told, "UNSIGNED-PAYLOAD"))
+        return true;
     if (!is_ok(digest_sha256(request->body, NULL, hash)))
         return false;
     return str_eq(told, hex_encode(&request->arena, hash, sizeof(hash)));
+}
+
+static bool crc_is_right(struct request *request)
+{
+    uint32_t crc = htobe32(crc32c(0, request->body));
+    struct str told = fake_header(request, "x-amz-checksum-crc32c");
+    return told.size == 0 || fake_of(request)->ignores_crcs ||
+           str_eq(told, base64_encode(&request->arena, &crc, sizeof(crc)));
 }
 
 static bool is_signed(struct request *request)
@@ -559,6 +574,11 @@ static struct answer refuse(struct request *request, enum fake_fault fault)
     }
     if (!payload_is_right(request))
         return error(request, 400, "XAmzContentSHA256Mismatch");
+    if (!crc_is_right(request))
+        return error(request, 400, "BadDigest");
+    if (fake->needs_signed_bodies &&
+        str_is(fake_header(request, "x-amz-content-sha256"), "UNSIGNED-PAYLOAD"))
+        return error(request, 403, "AccessDenied");
     if (is_skewed(request))
         return error(request, 403, "RequestTimeTooSkewed");
     if (fake->charges_requester &&
@@ -582,6 +602,10 @@ static struct answer decide(struct request *request)
         answer = serve(request);
     if (fault == FAULT_BUSY_DONE)
         answer = error(request, 503, "SlowDown");
+    struct str crc = fake_header(request, "x-amz-checksum-crc32c");
+    if (answer.code == 200 && crc.size > 0 && !fake->ignores_crcs)
+        answer.headers = arena_printf(&request->arena, "%.*sx-amz-checksum-crc32c: %.*s\r\n",
+                                      STR_ARG(answer.headers), STR_ARG(crc));
     add_date(request, &answer);
     answer.way = fake_way_of(fault);
     pthread_mutex_unlock(&fake->lock);
@@ -691,6 +715,20 @@ void fake_s3_damage_writes(struct fake_s3 *fake)
 {
     pthread_mutex_lock(&fake->lock);
     fake->damages_writes = true;
+    pthread_mutex_unlock(&fake->lock);
+}
+
+void fake_s3_ignore_crcs(struct fake_s3 *fake)
+{
+    pthread_mutex_lock(&fake->lock);
+    fake->ignores_crcs = true;
+    pthread_mutex_unlock(&fake->lock);
+}
+
+void fake_s3_need_signed_bodies(struct fake_s3 *fake)
+{
+    pthread_mutex_lock(&fake->lock);
+    fake->needs_signed_bodies = true;
     pthread_mutex_unlock(&fake->lock);
 }
 

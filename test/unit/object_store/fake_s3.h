@@ -37,6 +37,8 @@ void fake_s3_encrypt(struct fake_s3 *fake, const char *key, const char *headers)
 void fake_s3_etag(struct fake_s3 *fake, const char *key, const char *etag); /* without quotes */
 /* From now on it stores other bytes than it has accepted. */
 void fake_s3_damage_writes(struct fake_s3 *fake);
+void fake_s3_ignore_crcs(struct fake_s3 *fake);        /* as older servers */
+void fake_s3_need_signed_bodies(struct fake_s3 *fake); /* as a bucket's policy may */
 /* The bytes of an object, in the arena; data == NULL when it is not there. */
 struct str fake_s3_object(struct fake_s3 *fake, const char *key, struct arena *arena);
 void fake_s3_set(struct fake_s3 *fake, const char *key, struct str bytes);

@@ -277,6 +277,29 @@ static void damage_in_an_upload_is_refused(void **state)
     }
 }
 
+static void a_crc_replaces_the_hashes_only_where_the_storage_checks_it(void **state)
+{
+    struct fixture *f = *state;
+    fake_s3_ignore_crcs(f->far);
+    for (size_t size = PIECE; size <= LARGE; size += LARGE - PIECE) {
+        prepare(f, FOLDER, FAR, size);
+        expect_copy(f);
+        open_store(f, FAR, 1); /* It has learned nothing yet. */
+        prepare(f, FOLDER, FAR, size);
+        fail_in(f, FAR, "PUT", FAULT_DAMAGE_IN, 99);
+        expect_no_copy(f, size, STATUS_UNAVAILABLE, "SHA256Mismatch");
+        fail_in(f, FAR, "PUT", FAULT_NONE, 0);
+    }
+    prepare(f, FOLDER, S3, PIECE);
+    expect_copy(f);
+    fail_in(f, S3, "PUT", FAULT_DAMAGE_IN, 1);
+    expect_copy(f);
+    assert_string_equal(fake_s3_last_header(f->s3, "x-amz-content-sha256", &f->arena).data,
+                        "UNSIGNED-PAYLOAD");
+    fake_s3_need_signed_bodies(f->s3);
+    expect_copy(f);
+}
+
 static void a_source_that_stays_away_leaves_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -483,23 +506,25 @@ static void two_servers_are_two_services(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {TEST(every_pair_copies_every_size),
-                                       TEST(a_source_of_another_size_is_not_copied),
-                                       TEST(a_small_file_costs_two_requests),
-                                       TEST(damage_in_a_download_never_reaches_the_target),
-                                       TEST(damage_in_an_upload_is_refused),
-                                       TEST(a_source_that_stays_away_leaves_nothing),
-                                       TEST(the_kind_of_checksum_follows_the_object),
-                                       TEST(an_etag_of_unknown_parts_is_no_obstacle),
-                                       TEST(a_target_that_stores_other_bytes_is_found_out),
-                                       TEST(a_copy_has_the_properties_of_the_target),
-                                       TEST(an_error_in_a_success_is_no_copy),
-                                       TEST(what_the_storage_refuses_is_streamed),
-                                       TEST(a_source_that_changes_is_not_copied),
-                                       TEST(an_archived_source_says_what_to_do),
-                                       TEST(the_pace_ends_a_copy),
-                                       TEST(a_copy_in_a_folder_is_another_file),
-                                       TEST(an_object_is_not_lost_by_a_copy_onto_itself),
-                                       cmocka_unit_test(two_servers_are_two_services)};
+    const struct CMUnitTest tests[] = {
+        TEST(every_pair_copies_every_size),
+        TEST(a_source_of_another_size_is_not_copied),
+        TEST(a_small_file_costs_two_requests),
+        TEST(damage_in_a_download_never_reaches_the_target),
+        TEST(damage_in_an_upload_is_refused),
+        TEST(a_crc_replaces_the_hashes_only_where_the_storage_checks_it),
+        TEST(a_source_that_stays_away_leaves_nothing),
+        TEST(the_kind_of_checksum_follows_the_object),
+        TEST(an_etag_of_unknown_parts_is_no_obstacle),
+        TEST(a_target_that_stores_other_bytes_is_found_out),
+        TEST(a_copy_has_the_properties_of_the_target),
+        TEST(an_error_in_a_success_is_no_copy),
+        TEST(what_the_storage_refuses_is_streamed),
+        TEST(a_source_that_changes_is_not_copied),
+        TEST(an_archived_source_says_what_to_do),
+        TEST(the_pace_ends_a_copy),
+        TEST(a_copy_in_a_folder_is_another_file),
+        TEST(an_object_is_not_lost_by_a_copy_onto_itself),
+        cmocka_unit_test(two_servers_are_two_services)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
