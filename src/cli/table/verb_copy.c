@@ -48,6 +48,8 @@ static status write_target(struct cli *cli, struct json_writer *w, struct diag *
         jw_put_u64(w, "bytes-per-second", bytes);
     if (args_has(cli->args, "read-back"))
         jw_put_bool(w, "read-back", true);
+    if (args_has(cli->args, "outside-files"))
+        jw_put_bool(w, "outside-files", true);
     return OK;
 }
 

@@ -4,6 +4,7 @@
  */
 #include "state/access/copying.h"
 
+#include "base/property.h"
 #include "state/access/requests.h"
 #include "state/access/rows.h"
 #include "state/catalog/ident.h"
@@ -44,6 +45,9 @@ status access_check_copy_target(struct access_context *access, const struct json
     struct access_copy_target target;
     struct access_object warehouse, object;
     TRY(access_copy_target_read(input, access->catalog.arena, access->catalog.diag, &target));
+    warehouse = access_warehouse_of(source->warehouse);
+    if (property_flag(input, "outside-files", false)) /* They may belong to any table. */
+        TRY(need(access, &warehouse, PRIVILEGE_OWN));
     TRY(access_warehouse(access, target.warehouse, &warehouse));
     bool is_table = target.ident.name.size > 0;
     TRY(access_find(access, &warehouse, is_table ? ACCESS_TABLE : ACCESS_NAMESPACE, &target.ident,

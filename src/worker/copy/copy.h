@@ -12,8 +12,10 @@
 #include "worker/task.h"
 
 struct copy_options {
-    bool is_dry_run;           /* It counts what is missing, and writes nothing. */
-    bool reads_back;           /* as in struct transfer */
+    bool is_dry_run; /* It counts what is missing, and writes nothing. */
+    bool reads_back; /* as in struct transfer */
+    /* With access control, it also copies files that lie outside the source's own folders. */
+    bool takes_outside;
     uint64_t bytes_per_second; /* 0: no limit */
     /* The bucket replicates its objects by itself. A data file inside the table's folder that has
      * not arrived is then not copied, and the copy fails with UNAVAILABLE. */

@@ -4,6 +4,7 @@
  */
 #include "io/net/parallel.h"
 #include "state/catalog/copy/copy.h"
+#include "state/catalog/lookup.h"
 #include "worker/copy/copy_internal.h"
 
 #include <inttypes.h>
@@ -49,14 +50,14 @@ static void report(struct table_copy *self, uint64_t bytes)
 }
 
 /* Each piece books its share of time, and sleeps until that share has passed. */
-static status pace(struct transfer *transfer, uint64_t bytes, struct diag *diag)
+static status pace(struct table_copy *self, uint64_t bytes, struct diag *diag)
 {
-    struct table_copy *self = CONTAINER_OF(transfer, struct table_copy, transfer);
     struct env *env = self->task->env;
     uint64_t rate = self->options.bytes_per_second, now_ns = env->ops->monotonic_ns(env);
     uint64_t booked_ns = self->state->paced_until_ns, until_ns = now_ns;
     while (rate != 0) {
-        until_ns = u64_max(booked_ns, now_ns) + (uint64_t)((double)bytes * 1000000000 / (double)rate);
+        until_ns =
+            u64_max(booked_ns, now_ns) + (uint64_t)((double)bytes * 1000000000 / (double)rate);
         if (atomic_compare_exchange_weak(&self->state->paced_until_ns, &booked_ns, until_ns))
             break;
     }
@@ -67,6 +68,73 @@ static status pace(struct transfer *transfer, uint64_t bytes, struct diag *diag)
     }
     report(self, bytes);
     return worker_task_check(self->task, diag);
+}
+
+static status pace_inside(struct transfer *transfer, uint64_t bytes, struct diag *diag)
+{
+    return pace(CONTAINER_OF(transfer, struct table_copy, transfer), bytes, diag);
+}
+
+static status pace_outside(struct transfer *transfer, uint64_t bytes, struct diag *diag)
+{
+    return pace(CONTAINER_OF(transfer, struct copy_state, outside)->copy, bytes, diag);
+}
+
+void copy__use_stores(struct table_copy *self)
+{
+    struct remote_table *source = &self->source.table;
+    struct copy_state *state = self->state;
+    struct storage_profile profile;
+    source->is_confined &= !self->options.takes_outside;
+    self->transfer.from = source->store;
+    self->transfer.to = state->outside.to = self->target.table.store;
+    if (state->outside.from != NULL ||
+        json_size(json_get(self->source.answer, "storage-credentials")) == 0 ||
+        !is_ok(remote_keys_of_environment(source->root, &source->endpoint, &state->own, NULL,
+                                          &profile)) ||
+        !is_ok(object_store_open(source->root, &profile, NULL, &state->outside.from)))
+        return;
+    object_store_measure(&state->outside.from, &self->task->remote->measures);
+}
+
+/* Whether to try a file again with the worker's own keys, after the table's keys have failed. */
+static bool tries_outside(struct table_copy *self, struct str file, status failed,
+                          struct arena *arena, struct diag *diag)
+{
+    struct catalog_context context = {.arena = arena};
+    if (failed.code != STATUS_DENIED || self->state->outside.from == NULL ||
+        catalog_is_within(&context, file, self->source.table.location))
+        return false;
+    diag_reset(diag);
+    return true;
+}
+
+static status explain_outside(status result, struct str file, struct diag *diag)
+{
+    if (result.code != STATUS_DENIED)
+        return result;
+    diag_reset(diag);
+    return FAIL(
+        diag, DENIED,
+        "the file %.*s lies outside the table's location, so the table's credentials do not "
+        "open it. Give the workers credentials of their own that can read it",
+        STR_ARG(str_cut(file, 300)));
+}
+
+/* The message of remote_table_file is about maintenance. */
+static status find_file(const struct copy_version *side, struct str path, struct arena *arena,
+                        struct diag *diag, struct str *out)
+{
+    struct remote_table unconfined = side->table;
+    unconfined.is_confined = false;
+    TRY(remote_table_file(&unconfined, arena, path, diag, out));
+    if (!side->table.is_confined || is_ok(remote_table_file(&side->table, arena, path, NULL, out)))
+        return OK;
+    return FAIL(
+        diag, ILLEGAL_ARGUMENT,
+        "the file %.*s lies outside the table's folders, so it may belong to somebody else. "
+        "An owner of the warehouse can copy such a table with --outside-files",
+        STR_ARG(str_cut(path, 300)));
 }
 
 /* The source's folder is that of the first run. Otherwise a source that has changed its location
@@ -99,8 +167,10 @@ status copy_open(struct table_copy *self, struct diag *diag)
     arena_init(&state->batch, allocator_heap(), (size_t)BATCH_FILES << 14);
     state->known_max = (size_t)u64_min(self->task->memory_bytes / 4 / KNOWN_BYTES, ID_SET_MAX / 2);
     copy__forget_all(self);
-    self->transfer.reads_back = self->options.reads_back;
-    self->transfer.pace = pace;
+    state->copy = self;
+    self->transfer.reads_back = state->outside.reads_back = self->options.reads_back;
+    self->transfer.pace = pace_inside;
+    state->outside.pace = pace_outside;
     return find_folders(self, diag);
 }
 
@@ -109,6 +179,7 @@ void copy_close(struct table_copy *self)
     struct copy_state *state = self->state;
     if (state == NULL)
         return;
+    object_store_close(state->outside.from);
     id_set_deinit(&state->known);
     arena_deinit(&state->paths);
     arena_deinit(&state->own);
@@ -124,8 +195,13 @@ status copy__read(struct table_copy *self, const struct copy_version *side, stru
 {
     struct object_store *store = side->table.store;
     TRY(worker_task_check(self->task, diag));
-    TRY(remote_table_file(&side->table, arena, path, diag, &path));
-    return store->ops->read(store, path, FILE_BYTES_MAX, arena, diag, out);
+    TRY(find_file(side, path, arena, diag, &path));
+    status result = store->ops->read(store, path, FILE_BYTES_MAX, arena, diag, out);
+    if (side != &self->source || !tries_outside(self, path, result, arena, diag))
+        return result;
+    store = self->state->outside.from;
+    return explain_outside(store->ops->read(store, path, FILE_BYTES_MAX, arena, diag, out), path,
+                           diag);
 }
 
 /* The file that is there has other bytes. Another version of tarn may have written it, and then it
@@ -189,7 +265,7 @@ static status rewrite_deletes(struct table_copy *self, struct copy_job *job, str
 {
     struct whole_file file = {{read_piece}};
     struct str made;
-    TRY(pace(&self->transfer, job->bytes, diag));
+    TRY(pace(self, job->bytes, diag));
     TRY(copy__read(self, &self->source, job->from, arena, diag, &file.bytes));
     file.base.size_bytes = file.bytes.size;
     TRY(job->kind == RELOCATED_VECTORS
@@ -221,7 +297,7 @@ static status copy_bytes(struct table_copy *self, struct copy_job *job, struct a
                     "the target already has the file %.*s, but with %" PRIu64 " bytes instead of "
                     "%" PRIu64 ". tarn does not overwrite it",
                     STR_ARG(str_cut(job->to, 400)), job->new_bytes, job->bytes);
-    TRY(remote_table_file(&self->source.table, arena, job->from, diag, &from));
+    TRY(find_file(&self->source, job->from, arena, diag, &from));
     if (job->was_there || self->options.is_dry_run) {
         report(self, job->bytes);
         return worker_task_check(self->task, diag);
@@ -230,7 +306,11 @@ static status copy_bytes(struct table_copy *self, struct copy_job *job, struct a
         return FAIL(diag, UNAVAILABLE, "the bucket has not replicated %.*s yet",
                     STR_ARG(str_cut(from, 400)));
     job->new_bytes = job->bytes;
-    return transfer_object(&self->transfer, from, job->to, job->bytes, diag);
+    status result = transfer_object(&self->transfer, from, job->to, job->bytes, diag);
+    if (!tries_outside(self, from, result, arena, diag))
+        return result;
+    return explain_outside(transfer_object(&self->state->outside, from, job->to, job->bytes, diag),
+                           from, diag);
 }
 
 static status do_job(void *context, size_t index, struct diag *diag)

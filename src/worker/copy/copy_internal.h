@@ -14,6 +14,7 @@
 #include "worker/copy/copy.h"
 
 struct copy_state {
+    struct table_copy *copy;
     struct id_set known; /* of struct copy_known, by the hash of the file's new path */
     size_t known_max;
     bool is_listed;     /* Each file at the target is in `known`. */
@@ -22,6 +23,9 @@ struct copy_state {
     struct arena own;   /* of the relocation's texts */
     struct arena batch; /* of `jobs` */
     struct buf jobs;    /* of struct copy_job */
+    /* Vended keys open only the source's location. For files elsewhere, this has a store with the
+     * worker's own keys; its `from` is NULL if there is no such store. */
+    struct transfer outside;
     uint64_t bytes_expected;
     atomic_uint_least64_t bytes_done, paced_until_ns;
 };
@@ -58,6 +62,8 @@ struct copy_sizes copy__sizes(struct table_copy *self, struct arena *arena);
 
 /* --- copy_files.c --- */
 
+/* Prepares the stores for the version that is in `source` now. */
+void copy__use_stores(struct table_copy *self);
 /* Notes a data, delete or statistics file of the source. It is copied at the latest by
  * copy__flush, unless the target has it. */
 status copy__want(struct table_copy *self, enum relocated_kind kind, struct str path,

@@ -308,8 +308,7 @@ static status copy_all(struct walk *walk)
 status copy_files(struct table_copy *self, struct diag *diag)
 {
     struct walk walk = {self, diag};
-    self->transfer.from = self->source.table.store;
-    self->transfer.to = self->target.table.store;
+    copy__use_stores(self);
     arena_init(&walk.arena, allocator_heap(), self->task->memory_bytes / 2);
     arena_init(&walk.group_arena, allocator_heap(), self->task->memory_bytes / 2);
     buf_init(&walk.snapshots, &walk.arena, SIZE_MAX);

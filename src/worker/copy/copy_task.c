@@ -34,31 +34,43 @@ static uint64_t now_ms(const struct job *job)
     return job->task->env->ops->monotonic_ns(job->task->env) / 1000000;
 }
 
+/* A check fails for reasons that only a person can remove, so another attempt would not help. */
+static status refusal(const struct remote_reply *reply, status failed, struct diag *diag)
+{
+    const struct json *error = json_get(reply->json, "error");
+    bool may_pass = str_is(json_text(error, "type"), "CommitFailedException");
+    if (reply->http / 100 != 4 || reply->http == 429 || may_pass || failed.code == STATUS_FENCED)
+        return failed;
+    diag_reset(diag);
+    return FAIL(diag, ILLEGAL_ARGUMENT, "%.*s", STR_ARG(json_text(error, "message")));
+}
+
 static status take_step(struct job *job, const char *step, struct diag *diag)
 {
     struct worker_task *task = job->task;
     struct arena *arena = &job->source_arena;
-    struct remote_reply reply;
+    struct remote_reply reply = {.http = 0};
     struct json_writer w;
     struct str path;
-    struct buf body, result;
+    struct buf body, told;
     TRY(TEXT_PRINTF(arena, path, diag, "/tasks/%" PRIu64 "/copy", task->fence.task));
     buf_init(&body, arena, SIZE_MAX);
-    buf_init(&result, arena, SIZE_MAX);
+    buf_init(&told, arena, SIZE_MAX);
     json_writer_init(&w, &body);
     jw_object(&w);
     jw_put_u64(&w, "fence", task->fence.fence);
     jw_put_cstr(&w, "step", step);
     if (strcmp(step, "commit") == 0) {
         uint64_t held_ms = job->held_ms == 0 ? 0 : now_ms(job) - job->held_ms;
-        TRY(copy__write_result(&job->copy, &job->parts, held_ms, diag, &result));
-        jw_put_raw(&w, "result", buf_view(&result));
+        TRY(copy__write_result(&job->copy, &job->parts, held_ms, diag, &told));
+        jw_put_raw(&w, "result", buf_view(&told));
         jw_key(&w, "commit");
         TRY(copy_write_commit(&job->copy, arena, diag, &w));
     }
     jw_end(&w);
     TRY(buf_finish(&body, "a step of a copy", diag));
-    return remote_manage(task->remote, "POST", path, buf_view(&body), arena, diag, &reply);
+    status result = remote_manage(task->remote, "POST", path, buf_view(&body), arena, diag, &reply);
+    return is_ok(result) || strcmp(step, "check") != 0 ? result : refusal(&reply, result, diag);
 }
 
 /* --- the two tables --- */
@@ -204,6 +216,7 @@ static status copy_or_move(struct worker_task *task, bool is_move, struct diag *
     struct job job = {.copy.task = task, .task = task, .is_move = is_move};
     struct copy_options *options = &job.copy.options;
     options->is_dry_run = property_flag(task->input, "dry-run", false);
+    options->takes_outside = property_flag(task->input, "outside-files", false);
     options->reads_back = property_flag(task->input, "read-back", false);
     (void)property_as_u64(json_get(task->input, "bytes-per-second"), &options->bytes_per_second);
     options->part = (uint32_t)json_u64_or(part, "number", 0);

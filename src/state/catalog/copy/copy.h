@@ -23,7 +23,6 @@
  */
 #include "state/catalog/catalog.h"
 
-#define COPY_PROPERTIES "tarn.copy."
 #define COPY_PROPERTY_OF "tarn.copy.source-uuid"
 #define COPY_PROPERTY_ROOT "tarn.copy.source-location" /* as of the first run */
 #define COPY_PROPERTY_AT "tarn.copy.source-version"

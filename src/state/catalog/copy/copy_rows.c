@@ -158,6 +158,12 @@ status copy__definitions(struct table_edit *edit, const struct json *metadata)
 
 /* --- properties, refs and statistics --- */
 
+static bool is_mark(struct str name)
+{
+    return str_is(name, COPY_PROPERTY_OF) || str_is(name, COPY_PROPERTY_ROOT) ||
+           str_is(name, COPY_PROPERTY_AT);
+}
+
 status copy__properties(struct table_edit *edit, const struct json *metadata)
 {
     const struct json *wanted = json_get(metadata, "properties"), *present = NULL, *value = NULL;
@@ -165,13 +171,13 @@ status copy__properties(struct table_edit *edit, const struct json *metadata)
     struct str name;
     TRY(rows__get(edit->context, &key, &present));
     for (struct json_iter iter = json_iter(present); json_next(&iter, &name, &value);)
-        if (json_get_str(wanted, name) == NULL && !str_starts(name, STR(COPY_PROPERTIES)))
+        if (json_get_str(wanted, name) == NULL && !is_mark(name))
             TRY(table__property_remove(edit, name));
     for (struct json_iter iter = json_iter(wanted); json_next(&iter, &name, &value);) {
         struct str text;
         if (name.size == 0 || !json_as_str(value, &text))
             return FAIL(edit->context->diag, INVALID, "%s: a property is no string", what);
-        if (!table__property_is_reserved(name) && !str_starts(name, STR(COPY_PROPERTIES)))
+        if (!table__property_is_reserved(name) && !is_mark(name))
             TRY(table__property_set(edit, name, text));
     }
     return OK;

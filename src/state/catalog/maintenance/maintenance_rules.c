@@ -317,6 +317,7 @@ status catalog_maintenance_find(struct catalog_context *context, struct str ware
     TRY(read_summary(&check));
     read_marks(&check, marks);
     out->is_off = !property_flag(check.properties, "maintenance.enabled", true) ||
+                  check.header.is_copy || /* it gets the maintenance of its source */
                   property_is_encrypted(check.properties); /* workers have no keys */
     TRY(maintenance__check_compaction(&check));
     check_manifests(&check);

@@ -68,7 +68,7 @@ struct maintenance_marks {
 struct maintenance_needs {
     uint32_t warehouse;
     uint64_t table;
-    bool is_off; /* the table has the property maintenance.enabled=false */
+    bool is_off; /* the table has the property maintenance.enabled=false, or is a copy */
     bool has_new_marks;
     bool has_budget;                  /* the cluster's version allows the marks of compaction */
     struct maintenance_moment moment; /* of the current snapshot */

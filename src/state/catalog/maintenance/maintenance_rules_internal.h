@@ -50,8 +50,6 @@ static inline bool maintenance__is_allowed(const struct check *check, enum maint
     const struct policy_setting *setting = &check->settings[kind];
     if (table__is_followed(&check->header) && kind != MAINTENANCE_EXPIRE)
         return false; /* it is read-only */
-    if (check->header.is_copy)
-        return false; /* it gets the maintenance of its source */
     return !check->out->is_off && (!setting->is_there || setting->enable);
 }
 
