@@ -423,6 +423,11 @@ JOBS = [
       for part in ("sources", "unneeded")),
     Case("TASK_MESSAGE", f"POST {M}/tasks/{{task}}/leader", "server", "work",
          lambda o: o.fence | {"from": 0, "files": []}, "CommitFailedException"),
+    Case("TASK_COPY", f"POST {M}/tasks/{{task}}/copy", "server", "work",
+         lambda o: o.fence | {"step": "check"}, "CommitFailedException"),
+    *(Case("COPY_TARGET", f"POST {W}/{{w}}/{path}", "warehouse", "maintain",
+           {"namespace": ["space1"], "table": "copy", "source-uuid": "of-another-cluster"})
+      for path in ("copy-target", "copy-target/reserve")),
     Case("FILE_WORK_LIST", f"GET {M}/file-work", "server", ""),
     Case("WORKER_LIST", f"GET {M}/workers", "server", "work"),
     Case("WORKER_REGISTER", f"POST {M}/workers", "server", "work",

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Copies between different stores, with several workers, and while processes die."""
+
+import time
+
+import files
+from both import rows
+from copies import Copies, fresh, pair, shared
+from waiting import until
+from world import ON_WAREHOUSE, USER, World
+
+
+def submit(source, target, kind="copy-table", **options):
+    return source.submit("t", kind, **{"to-warehouse": target.warehouse, **options})
+
+
+def data_files(lake):
+    return [each for each in files.below(f"{lake.root}/ns") if each.endswith(".parquet")]
+
+
+def in_folder(name):
+    admin = shared().admin
+    admin.tarn("warehouse", "create", name, f"file://{admin.world.folder}/folders/{name}")
+    admin.tarn("grant", ",".join(ON_WAREHOUSE), "on", "warehouse", name, "to", USER)
+    return shared().changed(warehouse=name)
+
+
+def test_from_a_bucket_to_a_folder_and_back():
+    source, between, target = fresh(), in_folder("folder"), fresh()
+    source.filled("t", [1, 2], [3])
+    source.sql("DELETE FROM lake.ns.t WHERE id = 1")
+    wanted = source.history("t")
+    assert source.copy("t", between, "--read-back")["bytes-copied-by-store"] == 0
+    source.lose_files()
+    between.copy("t", target)
+    files.remove_all(between.folder("t"))
+    assert target.history("t") == wanted
+
+
+def test_parts_share_the_files():
+    source, target = pair()
+    source.filled("t", *([each] for each in range(9)))
+    total = sum(map(files.size, source.data_files("t")))
+    result = source.wait(submit(source, target, **{"part-size-bytes": total // 3}))
+    assert (result["parts"], result["files"], result["bytes"]) == (3, 9, total)
+    assert result["bytes-copied-by-store"] == total and result["files-found"] == 0
+    assert target.ids("t") == [*range(9)]
+
+
+def test_the_bandwidth_is_limited_and_a_cancelled_copy_continues():
+    source, target = pair()
+    source.filled("t", *([each] for each in range(8)))
+    size, began = files.size(source.data_files("t")[0]), time.monotonic()
+    task = submit(source, target, **{"bytes-per-second": 2 * size})
+    until(lambda: len(data_files(target)) >= 2, "two files are copied")
+    assert time.monotonic() - began >= 1
+    source.tarn("job", "cancel", task)
+    assert target.catalog.list_tables("ns") == []
+    result = source.copy("t", target)
+    assert result["files"] + result["files-found"] == 8 and result["files-found"] >= 2
+    assert len(data_files(target)) == 8 and target.ids("t") == [*range(8)]
+
+
+def test_an_expiry_during_the_copy_makes_it_load_the_table_again():
+    source, target = pair()
+    source.filled("t", *([each] for each in range(4)))
+    old = source.data_files("t")
+    task = submit(source, target, **{"bytes-per-second": 3 * files.size(old[0])})
+    until(lambda: data_files(target), "a file is copied")
+    source.table("t").overwrite(rows(9))
+    source.tarn("table", "expire", "ns.t", "--older-than", "0s", "--keep", "1", "--grace", "0s",
+                "--yes")
+    for each in filter(files.exists, old):  # The test does not wait for the purge.
+        files.remove(each)
+    source.wait(task)
+    assert list(target.history("t").values()) == [[9]]
+
+
+def test_a_move_survives_its_worker_and_the_leader():
+    flags = ("--maintenance", "off", "--worker", "off")
+    with Copies(World(*flags, is_production=True)) as source:
+        target = source.new_warehouse("other")
+        for lake in (source, target):
+            lake.catalog.create_namespace("ns")
+        source.filled("t", *([each] for each in range(8)))
+        worker = source.world.worker("--queue", "tables")
+        rate = 3 * files.size(source.data_files("t")[0])
+        task = submit(source, target, "move-table", **{"bytes-per-second": rate})
+        until(lambda: data_files(target), "a file is copied")
+        worker.kill()
+        source.table("t").append(rows(8))
+        source.world.kill_leader()
+        source.world.workers.pop()  # A new worker with the old name ends the old session at once.
+        source.world.worker("--queue", "tables")
+        assert source.wait(task)["files-found"] >= 1
+        assert target.ids("t") == [*range(9)] and source.catalog.list_tables("ns") == []
+        source.world.until_same_state()
