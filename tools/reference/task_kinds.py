@@ -12,7 +12,8 @@ TYPES = {"text": "string", "name": "string", "levels": "array of strings", "flag
          "time": "time", "real": "number", "object": "object",
          "filter": "string, or an expression of Iceberg's REST protocol"}
 RIGHTS = {"MAINTAIN": "`maintain`", "ADOPT": "`alter` and `write`",
-          "COPY": "`maintain` and `read`, and `create` in the target's namespace (or `write` and `alter` on a copy that exists)",
+          "COPY": "`maintain` and `read`, and `create` in the target's namespace "
+                  "(or `write` and `alter` on a copy that exists)",
           "MOVE": "`maintain`, `read` and `drop`, and `create` in the target's namespace",
           "REMOVE_ROWS": "`maintain` and `write` (a dry run needs only `maintain`)"}
 QUEUES = {

@@ -53,7 +53,8 @@ static status read_task(struct copying *self, const struct copy_request *request
     TRY(access_admits_task(&self->context->access, &self->task, PRIVILEGE_MAINTAIN, &admits));
     const struct jobs_kind *kind = jobs_kind_find(self->task.work.kind);
     if (!admits || kind == NULL || (kind->id != JOBS_KIND_COPY_TABLE && kind->id != JOBS_KIND_MOVE))
-        return FAIL(catalog->diag, COMMIT_FAILED, "this route is for tasks that copy or move a table");
+        return FAIL(catalog->diag, COMMIT_FAILED,
+                    "this route is for tasks that copy or move a table");
     TRY(jobs_check(&self->context->jobs, request->task, request->fence));
     TRY(json_parse_document(catalog->arena, self->task.work.input, catalog->diag, &self->input));
     self->is_move = kind->id == JOBS_KIND_MOVE;
