@@ -116,7 +116,7 @@ static status explain_outside(status result, struct str file, struct diag *diag)
     diag_reset(diag);
     return FAIL(
         diag, DENIED,
-        "the file %.*s lies outside the table's location, so the table's credentials do not "
+        "the file %.*s is outside the table's location, so the table's credentials do not "
         "open it. Give the workers credentials of their own that can read it",
         STR_ARG(str_cut(file, 300)));
 }
@@ -132,7 +132,7 @@ static status find_file(const struct copy_version *side, struct str path, struct
         return OK;
     return FAIL(
         diag, ILLEGAL_ARGUMENT,
-        "the file %.*s lies outside the table's folders, so it may belong to somebody else. "
+        "the file %.*s is outside the table's folders, so it may belong to somebody else. "
         "An owner of the warehouse can copy such a table with --outside-files",
         STR_ARG(str_cut(path, 300)));
 }
