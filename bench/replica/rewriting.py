@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The metadata of a million files, rewritten by tarn and by Spark; then one more commit."""
+
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import re
+import subprocess
+import threading
+import time
+import types
+from collections.abc import Iterator
+from typing import Any
+
+import fastavro
+import large
+import spark
+from copies import copy, cpu_seconds, new_lake, processes, say
+from lake import Lake
+
+
+def new_table(lake: Lake, name: str) -> Any:
+    """The table of test/scale, without a snapshot."""
+    shape = large.metadata("")
+    return lake.call("POST", "/v1/lake/namespaces/ns/tables", {
+        "name": name, "schema": shape["schemas"][0],
+        "partition-spec": shape["partition-specs"][0]})["metadata"]
+
+
+def add_manifests(lake: Lake, name: str, table: Any, files: int) -> None:
+    """One snapshot of data files that do not exist. Delete files would have to, so it has none."""
+    os.makedirs(f"{table['location'].removeprefix('file://')}/metadata", exist_ok=True)
+    listed, number = subprocess.check_output(
+        [large.MAKER, json.dumps(table), *map(str, (files, large.DAYS, files, 0))],
+        text=True).split()
+    path = pathlib.Path(listed.removeprefix("file://"))
+    with path.open("rb") as file:
+        reader = fastavro.reader(file)
+        lines = [line for line in reader if line["content"] == 0]
+    with path.open("wb") as file:
+        fastavro.writer(file, json.loads(reader.metadata["avro.schema"]), lines)
+    lake.commit(name, {"action": "add-snapshot", "snapshot": {
+        "snapshot-id": 1, "sequence-number": int(number), "schema-id": 0, "manifest-list": listed,
+        "timestamp-ms": time.time_ns() // 10**6, "summary": {"operation": "append"}}},
+        {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 1})
+
+
+def data_files(lake: Lake, name: str) -> Iterator[tuple[str, int]]:
+    """Their locations and sizes, by a scan plan."""
+    waiting: list[tuple[str, Any]] = [("plan", {})]
+    while waiting:
+        route, body = waiting.pop()
+        page = lake.send("POST", f"/v1/lake/namespaces/ns/tables/{name}/{route}", body).json()
+        waiting += [("tasks", {"plan-task": each}) for each in page.get("plan-tasks", [])]
+        for task in page.get("file-scan-tasks", []):
+            yield task["data-file"]["file-path"], task["data-file"]["file-size-in-bytes"]
+
+
+def place_files(lake: Lake, name: str, source: str, target: str) -> None:
+    """Sparse files at the target, as if the bucket had replicated them."""
+    folders = set()
+    for location, size in data_files(lake, name):
+        path = target.removeprefix("file://") + location.removeprefix(source)
+        if (folder := os.path.dirname(path)) not in folders:
+            folders.add(folder)
+            os.makedirs(folder, exist_ok=True)
+        file = os.open(path, os.O_CREAT | os.O_WRONLY, 0o644)
+        os.ftruncate(file, size)
+        os.close(file)
+
+
+@contextlib.contextmanager
+def watched(lake: Lake) -> Iterator[list[float]]:
+    """Samples of the larger anonymous memory of the node and the worker, in MiB."""
+    samples, ended = list[float](), threading.Event()
+
+    def watch() -> None:
+        while not ended.wait(0.005):
+            for each in processes(lake):
+                status = pathlib.Path(f"/proc/{each.process.pid}/status").read_text()
+                samples.append(int(re.findall(r"RssAnon:\s*(\d+)", status)[0]) / 1024)
+    watcher = threading.Thread(target=watch)
+    watcher.start()
+    try:
+        yield samples
+    finally:
+        ended.set()
+        watcher.join()
+
+
+def spark_seconds(lake: Lake, files: int) -> float:
+    """The CPU time of Spark's process during the call, after the same call on a smaller table."""
+    add_manifests(lake, "warm", new_table(lake, "warm"), max(1, files // 20))
+    world = types.SimpleNamespace(node=lake.world.nodes[0], folder=lake.world.folder)
+    session = spark.session(types.SimpleNamespace(world=world))
+    stat = pathlib.Path(f"/proc/{session.sparkContext._gateway.proc.pid}/stat")
+
+    def used() -> float:
+        ticks = stat.read_text().rsplit(")", 1)[1].split()[11:13]
+        return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+    try:
+        for name in "warm", "t":
+            source, before = lake.table(name).location(), used()
+            session.sql(f"CALL lake.system.rewrite_table_path(table => 'ns.{name}', "
+                        f"source_prefix => '{source}', target_prefix => 's3://copy/{name}', "
+                        f"staging_location => 'file://{world.folder}/staged/{name}')").collect()
+        return used() - before
+    finally:
+        session.stop()
+
+
+def measure(options: argparse.Namespace) -> None:
+    """The copy exists before the large snapshot, so that its data files can be put in place."""
+    with new_lake() as lake:
+        lake.catalog.create_namespace("ns")
+        lake.new_warehouse("far").catalog.create_namespace("ns")
+        table = new_table(lake, "t")
+        target = copy(lake, "t", "far")["location"]
+        add_manifests(lake, "t", table, options.files)
+        place_files(lake, "t", table["location"], target)
+        lake.world.stop()  # The node forgets the plan, whose memory is not the copy's.
+        lake.world.start()
+        before = cpu_seconds(lake)
+        with watched(lake) as samples:
+            result = copy(lake, "t", "far")
+        ours = cpu_seconds(lake) - before
+        assert (result["files"], result["files-found"]) == (0, options.files), result
+        say(f"the metadata of {options.files} files, tarn", "cpu_seconds", ours, "s")
+        theirs = spark_seconds(lake, options.files)
+        say(f"the metadata of {options.files} files, Spark", "cpu_seconds", theirs, "s")
+        source = lake.table("t")
+        large.add_small_files(source, 1)
+        result = copy(lake, "t", "far")
+        assert result["files"] == 1, result
+        manifests = len(source.current_snapshot().manifests(source.io))
+    say("goals", "rewrite_cpu_ratio_spark", theirs / ours, "ratio")
+    say("goals", "peak_mib", max(samples), "MiB")
+    say("goals", "follow_read_share", result["manifests-read"] / manifests, "ratio")
