@@ -3,10 +3,13 @@
  * commit_request_fuzz.c - any lines as bodies of updateTable, one after the other. The first byte
  * chooses the table's format version. A commit is refused with 4xx or makes a version; every
  * version that was made can be rebuilt from the rows of the last one, byte by byte, and its file
- * goes where the answer says, in that location's canonical spelling.
+ * goes where the answer says, in that location's canonical spelling. A line that begins with C is
+ * the commit of a copy instead.
  */
 #include "catalog_fixture.h"
 #include "state/catalog/catalog_internal.h"
+#include "state/catalog/copy/copy.h"
+#include "state/kv/cluster_version.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -90,11 +93,39 @@ static void check_versions(struct fixture *f, const struct made *made, size_t co
     kv_snapshot_close(snapshot);
 }
 
+/* `argument` is the text of the commit. */
+static status commit_copy(struct catalog_context *context, void *argument)
+{
+    const struct str level = STR("a");
+    const struct catalog_ident ident = {&level, 1, STR("t")};
+    struct catalog_copy copy = {.takes_any = true};
+    struct catalog_warehouse warehouse;
+    struct catalog_response response;
+    context->view = kv_batch_reader(context->batch);
+    TRY(cluster_version_put(context->batch, CLUSTER_VERSION_NEWEST, context->diag));
+    TRY(json_parse_document(context->arena, *(struct str *)argument, context->diag, &copy.commit));
+    TRY(catalog_warehouse_get(context->view, context->arena, STR(""), context->options,
+                              context->diag, &warehouse));
+    return catalog_copy_commit(context, &warehouse, &ident, &copy, &response);
+}
+
+static const char *run(struct fixture *f, struct str body, struct str base)
+{
+    struct buf text;
+    if (body.data[0] == '{')
+        return fixture_runf(f, "TABLE_COMMIT a/t %.*s", STR_ARG(body));
+    buf_init(&text, &f->arena, 1 << 28);
+    buf_str(&text, STR("{\"base\":"));
+    json_write_string(&text, base);
+    buf_printf(&text, ",%.*s", STR_ARG(str_from_pos(body, 1)));
+    struct str commit = buf_view(&text);
+    return fixture_change(f, commit_copy, &commit);
+}
+
 /* Commits one line; returns whether it was answered as it must be. */
 static void commit(struct fixture *f, struct str body, struct made *made, size_t *count)
 {
-    struct str line = arena_printf(&f->arena, "TABLE_COMMIT a/t %.*s", STR_ARG(body));
-    const char *answer = fixture_run(f, line.data);
+    const char *answer = run(f, body, made[*count - 1].location);
     ASSERT(answer[0] == '2' || answer[0] == '4');
     struct made now = loaded(f);
     bool is_new = !str_eq(now.location, made[*count - 1].location);
@@ -118,7 +149,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     made[0] = loaded(&f);
     struct str rest = {(const char *)data + 1, size - 1};
     while (count <= COMMITS_MAX && str_split(&rest, '\n', &line)) {
-        if (line.size > 0 && line.data[0] == '{')
+        if (line.size > 0 && (line.data[0] == '{' || line.data[0] == 'C'))
             commit(&f, line, made, &count);
     }
     check_versions(&f, made, count);
