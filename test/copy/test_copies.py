@@ -127,6 +127,34 @@ def test_a_lost_file_fails_the_copy():
     assert target.catalog.list_tables("ns") == []
 
 
+def test_reading_back_finds_a_changed_byte_of_an_earlier_run():
+    source, target = pair()
+    source.filled("t", [1])
+    source.copy("t", target)
+    (path,) = target.data_files("t")
+    files.write(path, files.read(path).replace(b"PAR1", b"PAR2", 1))
+    with refused("differs from its source"):
+        source.copy("t", target, "--read-back")
+    files.remove(path)
+    assert source.copy("t", target, "--read-back")["files"] == 1 and target.ids("t") == [1]
+
+
+def test_a_name_that_the_source_has_used_again_is_noticed():
+    source, target = pair()
+    path = f"{source.create('t', {}).location()}/data/export.parquet"
+    source.table("t").add_files([files.write_parquet(path, rows(70))])
+    source.copy("t", target)
+    size = files.size(path)
+    source.table("t").delete()
+    source.table("t").add_files([files.write_parquet(path, rows(71))])
+    assert files.size(path) == size
+    with refused("has used the name again"):
+        source.copy("t", target)
+    files.remove(target.data_files("t")[0])
+    source.copy("t", target)
+    assert target.ids("t") == [71]
+
+
 def test_a_chosen_folder_must_be_empty_and_free():
     source, target = pair()
     source.filled("t", [1])

@@ -6,6 +6,7 @@ import time
 import files
 from both import rows
 from copies import Copies, fresh, pair, shared
+from lake import refused
 from waiting import until
 from world import ON_WAREHOUSE, USER, World
 
@@ -30,7 +31,11 @@ def test_from_a_bucket_to_a_folder_and_back():
     source.filled("t", [1, 2], [3])
     source.sql("DELETE FROM lake.ns.t WHERE id = 1")
     wanted = source.history("t")
-    assert source.copy("t", between, "--read-back")["bytes-copied-by-store"] == 0
+    # A power cut in an earlier attempt has left a file of the right size, but with zeros.
+    folder, path = source.copy("t", between, "--dry-run")["location"], source.data_files("t")[0]
+    files.write(files.path(folder) + path.removeprefix(source.folder("t")), bytes(files.size(path)))
+    copied = source.copy("t", between)
+    assert (copied["bytes-copied-by-store"], copied["files"], copied["files-found"]) == (0, 2, 0)
     source.lose_files()
     between.copy("t", target)
     files.remove_all(between.folder("t"))
@@ -59,6 +64,19 @@ def test_the_bandwidth_is_limited_and_a_cancelled_copy_continues():
     result = source.copy("t", target)
     assert result["files"] + result["files-found"] == 8 and result["files-found"] >= 2
     assert len(data_files(target)) == 8 and target.ids("t") == [*range(8)]
+
+
+def test_two_tables_cannot_be_copied_into_one_folder():
+    source, target = pair()
+    source.filled("t", [1])
+    source.filled("other", [2])
+    folder = f"{target.root}/ns/wanted"
+    task = submit(source, target, **{"to-location": folder, "bytes-per-second": 1})
+    until(lambda: files.below(folder), "the folder has its marker")
+    source.tarn("job", "cancel", task)
+    with refused("another table is being copied into it"):
+        source.move("other", target, "--location", folder)
+    assert source.copy("t", target, "--location", folder)["files"] == 1
 
 
 def test_an_expiry_during_the_copy_makes_it_load_the_table_again():

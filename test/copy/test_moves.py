@@ -50,12 +50,20 @@ def test_writers_go_on_and_lose_nothing():
     assert not [key for key in target.table("t").properties if key.startswith("tarn.copy.")]
 
 
-def test_a_move_continues_from_an_earlier_copy():
+def test_a_move_mends_an_earlier_copy_and_continues_from_it():
     source, target = pair()
     source.filled("t", [1], [2])
     source.copy("t", target)
     source.table("t").append(rows(3))
-    assert source.move("t", target)["files"] == 1
+    with refused("Leave the location out"):
+        source.move("t", target, "--location", f"{target.root}/ns/apart")
+    copy = target.table("t")
+    files.remove(target.data_files("t")[0])
+    files.truncate(copy.current_snapshot().manifests(copy.io)[1].manifest_path, 100)
+    files.remove(copy.snapshots()[0].manifest_list)
+    wanted = source.history("t")
+    assert source.move("t", target)["files"] == 2
+    assert target.history("t") == wanted
     assert target.ids("t") == [1, 2, 3] and source.catalog.list_tables("ns") == []
 
 

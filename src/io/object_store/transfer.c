@@ -226,3 +226,13 @@ status transfer_object(struct transfer *self, struct str from, struct str to, ui
     arena_deinit(&arena);
     return result;
 }
+
+status transfer_compare(struct transfer *self, struct str from, struct str to, uint64_t size_bytes,
+                        struct diag *diag)
+{
+    struct job job = {.copy = {.store = self->from, .from = from, .to = to, .size = size_bytes},
+                      .transfer = self};
+    bool is_same = false;
+    TRY(compare_bytes(&job, diag, &is_same));
+    return is_same ? OK : FAIL(diag, ALREADY_EXISTS, "%.*s has other bytes", STR_ARG(to));
+}

@@ -33,3 +33,6 @@ bool transfer_is_within_service(const struct transfer *self);
  */
 status transfer_object(struct transfer *self, struct str from, struct str to, uint64_t size_bytes,
                        struct diag *diag);
+/* Reads both objects, and changes neither. ALREADY_EXISTS: the target has other bytes. */
+status transfer_compare(struct transfer *self, struct str from, struct str to, uint64_t size_bytes,
+                        struct diag *diag);

@@ -36,6 +36,7 @@ struct copying {
     const struct json *input;
     bool is_move, keeps_name;
     struct side from, to;
+    struct str location; /* that the input gives the target; may be empty */
     struct catalog_copy_source source;
 };
 
@@ -79,6 +80,7 @@ static status read_names(struct copying *self)
     TRY(catalog_warehouse_get(catalog->view, catalog->arena, target.warehouse, catalog->options,
                               catalog->diag, &self->to.warehouse));
     self->to.ident = target.ident;
+    self->location = target.location;
     const struct access_object warehouse = access_warehouse_of(&self->to.warehouse);
     TRY(access_need(&self->context->access, &warehouse, PRIVILEGE_MAINTAIN));
     self->keeps_name = is_same_name(&self->from, &self->to);
@@ -127,6 +129,22 @@ static status drop_source(struct copying *self)
     return catalog_mutate(&catalog, &drop, &response);
 }
 
+static status check_location(struct copying *self)
+{
+    struct catalog_context quiet = *self->catalog;
+    struct catalog_copy_source copy;
+    quiet.diag = NULL;
+    if (self->location.size == 0 ||
+        !is_ok(catalog_copy_find_source(&quiet, &self->to.warehouse, &self->to.ident, &copy)) ||
+        (catalog_is_within(&quiet, self->location, copy.location) &&
+         catalog_is_within(&quiet, copy.location, self->location)))
+        return OK;
+    return FAIL(self->catalog->diag, ILLEGAL_ARGUMENT,
+                "An earlier copy of the table has the location %.*s. Leave the location out to "
+                "continue from that copy, or drop it",
+                STR_ARG(str_cut(copy.location, 300)));
+}
+
 static status check(struct copying *self)
 {
     struct kv_batch *batch = self->catalog->batch;
@@ -135,6 +153,8 @@ static status check(struct copying *self)
         TRY(drop_source(self));
     status result = catalog_copy_check_name(self->catalog, &self->to.warehouse, &self->to.ident,
                                             self->source.uuid);
+    if (is_ok(result))
+        result = check_location(self);
     kv_batch_rewind(batch, mark);
     /* The command line creates the namespace, but not for a dry run. */
     if (result.code != STATUS_NO_SUCH_NAMESPACE || !property_flag(self->input, "dry-run", false))

@@ -16,6 +16,10 @@ struct copy_options {
     bool reads_back; /* as in struct transfer */
     /* With access control, it also copies files that lie outside the source's own folders. */
     bool takes_outside;
+    /* It looks for every file at the target, also for those of earlier runs, and copies a missing
+     * one again. That costs as much as the table has metadata. */
+    bool checks_all;
+    bool follows_parts;        /* Parts have just copied or compared all data files. */
     uint64_t bytes_per_second; /* 0: no limit */
     /* The bucket replicates its objects by itself. A data file inside the table's folder that has
      * not arrived is then not copied, and the copy fails with UNAVAILABLE. */

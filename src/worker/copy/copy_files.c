@@ -3,6 +3,7 @@
  * copy_files.c - copies data, delete and statistics files, in batches that many threads share.
  */
 #include "io/net/parallel.h"
+#include "io/removal/referenced_files.h"
 #include "state/catalog/copy/copy.h"
 #include "state/catalog/lookup.h"
 #include "worker/copy/copy_internal.h"
@@ -16,6 +17,7 @@ enum {
     SMALL_BYTES = 1 << 10,
     SMALL_ARENA_BYTES = 1 << 20,
     FILE_BYTES_MAX = 1 << 30,
+    SKEW_MS = 15 * 60 * 1000,
     TAIL_BYTES = 4
 };
 #define NAP_NS UINT64_C(100000000)
@@ -85,6 +87,7 @@ void copy__use_stores(struct table_copy *self)
     struct remote_table *source = &self->source.table;
     struct copy_state *state = self->state;
     struct storage_profile profile;
+    state->pass = (uint16_t)(state->pass % UINT16_MAX + 1);
     source->is_confined &= !self->options.takes_outside;
     self->transfer.from = source->store;
     self->transfer.to = state->outside.to = self->target.table.store;
@@ -114,11 +117,10 @@ static status explain_outside(status result, struct str file, struct diag *diag)
     if (result.code != STATUS_DENIED)
         return result;
     diag_reset(diag);
-    return FAIL(
-        diag, DENIED,
-        "the file %.*s is outside the table's location, so the table's credentials do not "
-        "open it. Give the workers credentials of their own that can read it",
-        STR_ARG(str_cut(file, 300)));
+    return FAIL(diag, DENIED,
+                "the file %.*s is outside the table's location, so the table's credentials do not "
+                "open it. Give the workers credentials of their own that can read it",
+                STR_ARG(str_cut(file, 300)));
 }
 
 /* The message of remote_table_file is about maintenance. */
@@ -130,11 +132,10 @@ static status find_file(const struct copy_version *side, struct str path, struct
     TRY(remote_table_file(&unconfined, arena, path, diag, out));
     if (!side->table.is_confined || is_ok(remote_table_file(&side->table, arena, path, NULL, out)))
         return OK;
-    return FAIL(
-        diag, ILLEGAL_ARGUMENT,
-        "the file %.*s is outside the table's folders, so it may belong to somebody else. "
-        "An owner of the warehouse can copy such a table with --outside-files",
-        STR_ARG(str_cut(path, 300)));
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the file %.*s is outside the table's folders, so it may belong to somebody else. "
+                "An owner of the warehouse can copy such a table with --outside-files",
+                STR_ARG(str_cut(path, 300)));
 }
 
 /* The source's folder is that of the first run. Otherwise a source that has changed its location
@@ -205,7 +206,7 @@ status copy__read(struct table_copy *self, const struct copy_version *side, stru
 }
 
 /* The file that is there has other bytes. Another version of tarn may have written it, and then it
- * stays (I3). But in a folder, a power cut may also have left zeros or a part of the file. */
+ * stays (I3). But it may also be damaged: a power cut can leave zeros or a part of a file. */
 static status keep_or_mend(struct object_store *store, struct str path, struct str bytes,
                            struct diag *diag, uint64_t *out_bytes)
 {
@@ -214,8 +215,6 @@ static status keep_or_mend(struct object_store *store, struct str path, struct s
     struct arena arena;
     status result = OK;
     TRY(store->ops->size(store, path, diag, out_bytes));
-    if (store->kind != STORAGE_FILE)
-        return OK;
     arena_init(&arena, allocator_heap(), SMALL_ARENA_BYTES);
     if (*out_bytes != bytes.size && *out_bytes > TAIL_BYTES)
         result = store->ops->read_range(store, path, *out_bytes - TAIL_BYTES, TAIL_BYTES, &arena,
@@ -260,6 +259,15 @@ static status read_piece(struct parquet_source *source, uint64_t offset, size_t 
     return OK;
 }
 
+static status refuse_other(const struct copy_job *job, struct diag *diag)
+{
+    diag_reset(diag);
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the target's file %.*s differs from its source. One of the two is damaged, or the "
+                "source has used the name again. To copy the source's file, delete the target's",
+                STR_ARG(str_cut(job->to, 300)));
+}
+
 static status rewrite_deletes(struct table_copy *self, struct copy_job *job, struct arena *arena,
                               struct diag *diag)
 {
@@ -271,7 +279,13 @@ static status rewrite_deletes(struct table_copy *self, struct copy_job *job, str
     TRY(job->kind == RELOCATED_VECTORS
             ? relocate_vectors(&self->relocation, file.bytes, arena, diag, &made)
             : relocate_positions(&self->relocation, &file.base, arena, diag, &made));
-    return copy__write(self, job->to, made, diag, &job->new_bytes);
+    if (file_name_is_unique(job->from))
+        return copy__write(self, job->to, made, diag, &job->new_bytes);
+    struct object_store *store = self->target.table.store;
+    struct object_text text = object_text(made);
+    job->new_bytes = made.size;
+    status stored = store->ops->put_new(store, job->to, &text.base, diag); /* I5 */
+    return stored.code == STATUS_ALREADY_EXISTS ? refuse_other(job, diag) : stored;
 }
 
 static status look_for(struct table_copy *self, struct copy_job *job, struct diag *diag)
@@ -287,17 +301,63 @@ static status look_for(struct table_copy *self, struct copy_job *job, struct dia
     return OK;
 }
 
+/* Whether the target's file was written well after the source's. Clocks of stores may differ, and a
+ * file in a folder keeps its time when it is renamed. */
+static bool is_newer(struct table_copy *self, struct str from, struct str to)
+{
+    struct object_store *source = self->source.table.store, *target = self->target.table.store;
+    uint64_t from_ms = 0, to_ms = 0;
+    return source->kind != STORAGE_FILE && source->ops->modified != NULL &&
+           target->ops->modified != NULL &&
+           is_ok(source->ops->modified(source, from, NULL, &from_ms)) &&
+           is_ok(target->ops->modified(target, to, NULL, &to_ms)) && to_ms > from_ms + SKEW_MS;
+}
+
+/* For a file that was found with the right size. In a folder, a power cut may have left zeros. */
+static bool must_compare(struct table_copy *self, struct str from, struct str to)
+{
+    const struct copy_options *options = &self->options;
+    if (!options->follows_parts &&
+        (options->reads_back || self->target.table.store->kind == STORAGE_FILE))
+        return true;
+    return !file_name_is_unique(from) && !is_newer(self, from, to); /* I5 */
+}
+
+static status act(struct table_copy *self, __typeof__(transfer_object) *function, struct str from,
+                  const struct copy_job *job, struct arena *arena, struct diag *diag)
+{
+    status result = function(&self->transfer, from, job->to, job->bytes, diag);
+    if (!tries_outside(self, from, result, arena, diag))
+        return result;
+    return explain_outside(function(&self->state->outside, from, job->to, job->bytes, diag), from,
+                           diag);
+}
+
+/* Clears `was_there` if the file must be copied again. That is safe only while no table has it. */
+static status judge_found(struct table_copy *self, struct copy_job *job, struct str from,
+                          struct arena *arena, struct diag *diag)
+{
+    status same = job->new_bytes == job->bytes ? OK : (status){STATUS_ALREADY_EXISTS};
+    if (is_ok(same) && !self->options.is_dry_run && must_compare(self, from, job->to))
+        same = act(self, transfer_compare, from, job, arena, diag);
+    if (same.code != STATUS_ALREADY_EXISTS)
+        return same;
+    if (self->target.table.metadata != NULL || self->options.awaits_files)
+        return refuse_other(job, diag);
+    diag_reset(diag);
+    job->was_there = false;
+    return OK;
+}
+
 static status copy_bytes(struct table_copy *self, struct copy_job *job, struct arena *arena,
                          struct diag *diag)
 {
     struct str from;
-    TRY(look_for(self, job, diag));
-    if (job->was_there && job->new_bytes != job->bytes)
-        return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "the target already has the file %.*s, but with %" PRIu64 " bytes instead of "
-                    "%" PRIu64 ". tarn does not overwrite it",
-                    STR_ARG(str_cut(job->to, 400)), job->new_bytes, job->bytes);
     TRY(find_file(&self->source, job->from, arena, diag, &from));
+    TRY(look_for(self, job, diag));
+    if (job->was_there)
+        TRY(judge_found(self, job, from, arena, diag));
+    job->new_bytes = job->bytes;
     if (job->was_there || self->options.is_dry_run) {
         report(self, job->bytes);
         return worker_task_check(self->task, diag);
@@ -305,12 +365,7 @@ static status copy_bytes(struct table_copy *self, struct copy_job *job, struct a
     if (self->options.awaits_files && relocate_folder(&self->relocation, from, arena).data != NULL)
         return FAIL(diag, UNAVAILABLE, "the bucket has not replicated %.*s yet",
                     STR_ARG(str_cut(from, 400)));
-    job->new_bytes = job->bytes;
-    status result = transfer_object(&self->transfer, from, job->to, job->bytes, diag);
-    if (!tries_outside(self, from, result, arena, diag))
-        return result;
-    return explain_outside(transfer_object(&self->state->outside, from, job->to, job->bytes, diag),
-                           from, diag);
+    return act(self, transfer_object, from, job, arena, diag);
 }
 
 static status do_job(void *context, size_t index, struct diag *diag)
@@ -374,14 +429,17 @@ status copy__want(struct table_copy *self, enum relocated_kind kind, struct str 
         (kind != RELOCATED_BYTES || hash128(job.to, 1).low % options->part_count != options->part))
         return OK;
     struct copy_known *known = copy__find(self, job.to);
-    if (known != NULL && known->is_complete)
+    if (known != NULL && known->is_complete &&
+        (known->pass == state->pass || file_name_is_unique(path))) /* I5 */
         return OK;
     job.was_there = known != NULL;
     job.new_bytes = known != NULL ? known->bytes : 0;
     job.is_missing = known == NULL && state->is_listed;
     TRY(copy__note(self, job.to, diag, &known));
-    if (known != NULL)
+    if (known != NULL) {
         known->is_complete = true;
+        known->pass = state->pass;
+    }
     TRY(TEXT_COPY(&state->batch, job.from, path, diag));
     TRY(TEXT_COPY(&state->batch, job.to, job.to, diag));
     buf_append(&state->jobs, &job, sizeof(job));

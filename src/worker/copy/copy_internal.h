@@ -10,6 +10,8 @@
  * I3  No file at the target is ever replaced by one of another size, since a manifest may record
  *     its size.
  * I4  Memory is bounded. When the set of known files is full, the store is asked instead.
+ * I5  A name without a uuid may be used again for other bytes, as add_files allows. So such a file
+ *     at the target is checked whenever a new manifest names it.
  */
 #include "worker/copy/copy.h"
 
@@ -17,6 +19,7 @@ struct copy_state {
     struct table_copy *copy;
     struct id_set known; /* of struct copy_known, by the hash of the file's new path */
     size_t known_max;
+    uint16_t pass;      /* counts the calls of copy_files */
     bool is_listed;     /* Each file at the target is in `known`. */
     bool has_looked;    /* The target's folder was listed, if that is worthwhile. */
     struct arena paths; /* for one path at a time, on the task's thread */
@@ -35,6 +38,7 @@ struct copy_state {
 struct copy_known {
     uint64_t bytes;   /* at the target */
     uint32_t uses;    /* of a manifest of the target: by so many new snapshots */
+    uint16_t pass;    /* in which it was copied or checked; 0: in none */
     bool is_complete; /* I2. It is also set for a file that the present step will complete. */
 };
 /* By the new path. NULL: nothing is known. */
@@ -48,7 +52,12 @@ status copy__note_always(struct table_copy *self, struct str path, struct diag *
 /* The new path of a file of the source. It is valid until the next call. */
 status copy__place(struct table_copy *self, enum relocated_kind kind, struct str path,
                    struct diag *diag, struct str *out);
-/* Lists the folder of a target that does not exist yet. That saves a request for each file. */
+/* The target's metadata, if its files may be taken for complete; else NULL. */
+static inline const struct table *copy__trusted(const struct table_copy *self)
+{
+    return self->options.checks_all ? NULL : self->target.table.metadata;
+}
+/* Lists the target's folder unless the target is trusted. That saves a request for each file. */
 status copy__list_target(struct table_copy *self, struct diag *diag);
 void copy__forget_all(struct table_copy *self);
 
@@ -108,7 +117,7 @@ status copy__estimate(struct table_copy *self, struct diag *diag, uint64_t *out_
 
 /* Appends the task's result. `parts` has what its parts have done. */
 struct copy_parts {
-    uint64_t count, files, bytes, bytes_by_store;
+    uint64_t count, done, files, bytes, bytes_by_store;
 };
 status copy__write_result(struct table_copy *self, const struct copy_parts *parts, uint64_t held_ms,
                           struct diag *diag, struct buf *out);

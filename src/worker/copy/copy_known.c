@@ -71,7 +71,7 @@ static status list_all(struct table_copy *self, struct arena *arena, struct diag
 status copy__list_target(struct table_copy *self, struct diag *diag)
 {
     struct arena arena;
-    if (self->state->has_looked || self->target.table.metadata != NULL)
+    if (self->state->has_looked || copy__trusted(self) != NULL)
         return OK;
     self->state->has_looked = true;
     arena_init(&arena, allocator_heap(), PAGE_ARENA_BYTES);

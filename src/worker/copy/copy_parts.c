@@ -6,7 +6,8 @@
  * number. Parts only save time. When they have ended, in whatever way, the whole task looks for
  * each file at the target and copies those that are missing.
  *
- * The checkpoint of the whole is {"parts":N,"waits-for":[ids],"files":..,"bytes":..,"by-store":..}.
+ * The checkpoint of the whole has the ids of the open parts in "waits-for", and the sums of the
+ * others.
  */
 #include "base/property.h"
 #include "worker/copy/copy_internal.h"
@@ -24,6 +25,7 @@ static status save_and_wait(struct worker_task *task, const struct copy_parts *p
     json_writer_init(&w, &text);
     jw_object(&w);
     jw_put_u64(&w, "parts", parts->count);
+    jw_put_u64(&w, "done", parts->done);
     jw_put_u64(&w, "files", parts->files);
     jw_put_u64(&w, "bytes", parts->bytes);
     jw_put_u64(&w, "by-store", parts->bytes_by_store);
@@ -83,6 +85,7 @@ static status add_part(struct worker_task *task, uint64_t id, struct diag *diag,
     const struct json *result = json_get(reply.json, "result");
     struct str state = json_text(reply.json, "state");
     *out_has_ended = str_is(state, "done") || str_is(state, "parked") || str_is(state, "cancelled");
+    parts->done += str_is(state, "done");
     parts->files += json_u64_or(result, "files", 0);
     parts->bytes += json_u64_or(result, "bytes", 0);
     parts->bytes_by_store += json_u64_or(result, "bytes-copied-by-store", 0);
@@ -95,8 +98,9 @@ status copy__collect(struct worker_task *task, struct diag *diag, struct copy_pa
     struct json_iter iter = json_iter(json_get(saved, "waits-for"));
     uint64_t ids[PARTS_MAX];
     size_t count = 0;
-    *out = (struct copy_parts){json_u64_or(saved, "parts", 0), json_u64_or(saved, "files", 0),
-                               json_u64_or(saved, "bytes", 0), json_u64_or(saved, "by-store", 0)};
+    *out = (struct copy_parts){json_u64_or(saved, "parts", 0), json_u64_or(saved, "done", 0),
+                               json_u64_or(saved, "files", 0), json_u64_or(saved, "bytes", 0),
+                               json_u64_or(saved, "by-store", 0)};
     if (out->count == 0)
         return OK;
     while (count < PARTS_MAX && json_next(&iter, NULL, &item)) {

@@ -77,7 +77,8 @@ status copy__estimate(struct table_copy *self, struct diag *diag, uint64_t *out_
         (void)str_to_u64(
             json_text(snapshot->summary, has_parent ? "added-files-size" : "total-files-size"),
             &bytes);
-        *out_bytes += is_there ? 0 : u64_min(bytes, UINT64_MAX - *out_bytes);
+        *out_bytes +=
+            is_there && !self->options.checks_all ? 0 : u64_min(bytes, UINT64_MAX - *out_bytes);
     }
     return OK;
 }
@@ -117,7 +118,7 @@ static status inherit(struct walk *walk, const struct table_snapshot *snapshot)
 static status inherit_for(struct walk *walk, const struct table_snapshot *snapshot)
 {
     const struct table *source = walk->copy->source.table.metadata;
-    const struct table *target = walk->copy->target.table.metadata;
+    const struct table *target = copy__trusted(walk->copy);
     if (target == NULL)
         return OK;
     const struct table_snapshot *parent = table_find_snapshot(target, snapshot->parent_id);
@@ -208,7 +209,6 @@ static status copy_group(struct walk *walk)
     if (copy__rewrites(self))
         TRY(parallel_run(self->task->requests, walk->list_count, rewrite_list, walk, diag));
     for (size_t i = 0; i < walk->list_count && self->options.part_count == 0; i++) {
-        self->counts.snapshots++;
         self->counts.files_rewritten++;
         self->counts.bytes_rewritten += walk->lists[i].new_bytes;
     }
@@ -232,7 +232,7 @@ static status choose(struct walk *walk, const struct table_snapshot *snapshot)
     struct str path;
     bool is_there = false;
     TRY(copy__has_snapshot(walk->copy, snapshot, walk->diag, &is_there));
-    if (is_there)
+    if (is_there && !walk->copy->options.checks_all)
         return OK;
     TRY(list_of(snapshot, walk->diag, &path));
     TRY(copy__place(walk->copy, RELOCATED_LIST, path, walk->diag, &path));
@@ -240,6 +240,7 @@ static status choose(struct walk *walk, const struct table_snapshot *snapshot)
     if (known->is_complete) /* An earlier call has copied it. */
         return OK;
     known->is_complete = true;
+    walk->copy->counts.snapshots += !is_there && walk->copy->options.part_count == 0;
     buf_append(&walk->snapshots, (const void *)&snapshot, sizeof(const struct table_snapshot *));
     return inherit_for(walk, snapshot);
 }
@@ -290,7 +291,7 @@ static status copy_statistics(struct table_copy *self, const struct json *presen
 static status copy_all(struct walk *walk)
 {
     struct table_copy *self = walk->copy;
-    const struct table *source = self->source.table.metadata, *target = self->target.table.metadata;
+    const struct table *source = self->source.table.metadata, *target = copy__trusted(self);
     struct object_store *store = self->target.table.store;
     struct diag *diag = walk->diag;
     TRY(copy__estimate(self, diag, &self->state->bytes_expected));
@@ -308,6 +309,7 @@ static status copy_all(struct walk *walk)
 status copy_files(struct table_copy *self, struct diag *diag)
 {
     struct walk walk = {self, diag};
+    uint64_t snapshots = self->counts.snapshots;
     copy__use_stores(self);
     arena_init(&walk.arena, allocator_heap(), self->task->memory_bytes / 2);
     arena_init(&walk.group_arena, allocator_heap(), self->task->memory_bytes / 2);
@@ -316,7 +318,10 @@ status copy_files(struct table_copy *self, struct diag *diag)
     status result = copy_all(&walk);
     arena_deinit(&walk.group_arena);
     arena_deinit(&walk.arena);
-    if (!is_ok(result)) /* Files were noted as complete that the failed step has not completed. */
-        copy__forget_all(self);
+    if (is_ok(result))
+        return OK;
+    copy__forget_all(
+        self); /* Files were noted as complete that the failed step has not completed. */
+    self->counts.snapshots = snapshots;
     return result;
 }

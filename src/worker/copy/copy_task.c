@@ -9,7 +9,8 @@
  * T2  A move repeats its copy until a round is short. Only the last round holds the source's
  *     commits.
  * T3  A file at the target is trusted by its name and size. So a folder that a user has chosen must
- *     be empty when the task begins.
+ *     be empty when the task begins, and gets a marker file with the source's uuid.
+ * T4  A move gives up the source, so it does not take the files of an earlier copy on trust.
  */
 #include "base/property.h"
 #include "state/access/copying.h"
@@ -18,6 +19,7 @@
 #include <inttypes.h>
 
 enum { RELOADS_MAX = 10, ROUNDS_MAX = 20, SHORT_ROUND_MS = 1000, COMMITS_MAX = 5 };
+enum { MARKER_BYTES_MAX = 1000 };
 
 struct job {
     struct table_copy copy;
@@ -109,21 +111,33 @@ static status open_target(struct job *job, struct diag *diag)
     return copy_open(&job->copy, diag);
 }
 
-/* T3. Any checkpoint says that an earlier attempt has found the folder empty. */
-static status check_folder(struct job *job, struct diag *diag)
+/* T3. Of two tasks that find the folder empty, only one can write the marker. */
+static status claim_folder(struct job *job, struct diag *diag)
 {
     const struct remote_table *table = &job->copy.target.table;
-    struct worker_task *task = job->task;
+    struct object_text uuid = object_text(job->copy.source.uuid);
+    struct object_store *store = table->store;
+    struct arena *arena = job->task->arena;
     struct object_page page;
-    if (job->to.location.size == 0 || table->metadata != NULL || task->checkpoint != NULL)
+    struct str marker, said = STR("");
+    if (job->to.location.size == 0 || table->metadata != NULL)
         return OK;
-    TRY(table->store->ops->list(table->store, table->location, STR(""), task->arena, diag, &page));
-    if (page.count > 0)
-        return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "the folder %.*s is not empty. Choose another location. If an earlier task has "
-                    "left these files, `tarn job retry` continues that task",
-                    STR_ARG(str_cut(table->location, 300)));
-    return job->copy.options.is_dry_run ? OK : worker_task_checkpoint(task, STR("{}"), diag);
+    TRY(TEXT_PRINTF(arena, marker, diag, "%.*s/metadata/copy-of", STR_ARG(table->location)));
+    TRY(store->ops->list(store, table->location, STR(""), arena, diag, &page));
+    if (page.count == 0 && job->copy.options.is_dry_run)
+        return OK;
+    status result = page.count == 0
+                        ? store->ops->put_new(store, marker, &uuid.base, diag)
+                        : store->ops->read(store, marker, MARKER_BYTES_MAX, arena, diag, &said);
+    if (is_ok(result) && (page.count == 0 || str_eq(said, job->copy.source.uuid)))
+        return page.count == 0 ? store->ops->sync(store, &marker, 1, diag) : OK;
+    if (!is_ok(result) && result.code != STATUS_ALREADY_EXISTS && result.code != STATUS_NOT_FOUND)
+        return result;
+    diag_reset(diag);
+    return FAIL(diag, ILLEGAL_ARGUMENT,
+                "the folder %.*s is not empty, or another table is being copied into it. Choose "
+                "another location",
+                STR_ARG(str_cut(table->location, 300)));
 }
 
 /* --- rounds --- */
@@ -194,11 +208,12 @@ static status run(struct job *job, struct diag *diag)
     bool is_part = job->copy.options.part_count != 0;
     TRY(access_copy_target_read(task->input, task->arena, diag, &job->to));
     TRY(copy__collect(task, diag, &job->parts));
+    job->copy.options.follows_parts = job->parts.count > 0 && job->parts.done == job->parts.count;
     TRY(take_step(job, "check", diag));
     TRY(load_source(job, diag));
     TRY(open_target(job, diag));
     if (!is_part)
-        TRY(check_folder(job, diag));
+        TRY(claim_folder(job, diag));
     TRY(copy__share(&job->copy, diag));
     TRY(copy_version(job, diag));
     if (!copy__rewrites(&job->copy))
@@ -218,6 +233,7 @@ static status copy_or_move(struct worker_task *task, bool is_move, struct diag *
     options->is_dry_run = property_flag(task->input, "dry-run", false);
     options->takes_outside = property_flag(task->input, "outside-files", false);
     options->reads_back = property_flag(task->input, "read-back", false);
+    options->checks_all = is_move || options->reads_back; /* T4 */
     (void)property_as_u64(json_get(task->input, "bytes-per-second"), &options->bytes_per_second);
     options->part = (uint32_t)json_u64_or(part, "number", 0);
     options->part_count =
