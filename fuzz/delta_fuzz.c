@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * delta_fuzz.c - any bytes as a Delta log. It is imported as Iceberg, and gets a checkpoint.
+ * delta_fuzz.c - any bytes as a Delta log. It is imported as Iceberg, copied, and tidied.
  *
  * The input is a checkpoint if it begins with "PAR1". Else it has commits, with an empty line
  * between two; what follows the first byte 1 is the file of all deletion vectors.
@@ -43,6 +43,28 @@ static void expect_refusal(status result, const struct diag *diag)
     ASSERT(is_ok(result) || (diag->count > 0 && result.code != STATUS_INTERNAL));
 }
 
+static status stay(struct delta_copying *self, struct str location, struct arena *arena,
+                   struct diag *diag, struct str *out)
+{
+    (void)self, (void)arena, (void)diag;
+    *out = location;
+    return OK;
+}
+
+/* What a copy has written can be copied again. */
+static void copy(struct str input, struct arena *arena)
+{
+    struct delta_copying copying = {STR(MEMORY_TABLE), STR(MEMORY_TABLE), STR("a"), STR("b"), stay};
+    struct diag diag = {0};
+    struct buf once, twice;
+    buf_init(&once, arena, 64 << 20);
+    twice = once;
+    status copied = delta_copy_lines(&copying, input, allocator_heap(), &diag, &once);
+    expect_refusal(copied, &diag);
+    if (is_ok(copied))
+        ASSERT(is_ok(delta_copy_lines(&copying, buf_view(&once), allocator_heap(), &diag, &twice)));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct str input = {(const char *)data, size};
@@ -60,6 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             STR("{\"commitInfo\":{}}\n"));
     } else if (size > 0) {
         put_commits(&store.base, input, &arena);
+        copy(input, &arena);
     }
     expect_refusal(delta_format.import(&store.base, NULL, &arena, &diag, &imported), &diag);
     diag_reset(&diag);

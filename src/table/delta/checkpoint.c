@@ -44,6 +44,7 @@ static const char action_schema[] = STRUCT(
 struct checkpoint {
     struct foreign_store *store;
     const struct delta_state *state;
+    struct delta_checkpoint_copy out; /* `copying` is NULL for the table's own checkpoint */
     struct foreign_columns
         columns; /* the children of the root are in the order of enum delta_kind */
     struct rows_batch *batch;
@@ -117,11 +118,15 @@ static status add_action(void *context, const struct delta_action *action, struc
             : action->kind == DELTA_DOMAIN && is_removed)
         return OK;
     ASSERT((size_t)action->kind < checkpoint->columns.root.child_count);
+    struct delta_action row = *action;
+    if (checkpoint->out.copying != NULL)
+        TRY(delta_copy_action(checkpoint->out.copying, str_from(delta_kind_name(row.kind)),
+                              row.body, row.arena, diag, &row.body));
     bool parses = checkpoint->has_parsed_stats && action->kind == DELTA_ADD;
-    status added = add_row(checkpoint, action, parses, diag);
+    status added = add_row(checkpoint, &row, parses, diag);
     if (parses && added.code == STATUS_INVALID) { /* The statistics do not fit the columns. */
         diag_reset(diag);
-        added = add_row(checkpoint, action, false, diag);
+        added = add_row(checkpoint, &row, false, diag);
     }
     TRY(added);
     checkpoint->files += action->kind == DELTA_ADD;
@@ -158,16 +163,14 @@ static status describe(struct checkpoint *checkpoint, struct arena *arena, struc
 
 static status store_files(struct checkpoint *checkpoint, struct arena *arena, struct diag *diag)
 {
-    struct foreign_store *store = checkpoint->store;
+    struct foreign_store *store = checkpoint->out.store;
     int64_t version = checkpoint->state->version;
     struct rows_made made;
     TRY(rows_finish(checkpoint->batch, uuid_v4(&store->prng), diag, &made));
     ASSERT(made.file_count == 1);
     const struct rows_file *file = &made.files[0];
     struct foreign_piece *pieces = ARENA_ARRAY(arena, struct foreign_piece, file->piece_count);
-    struct str location = delta_log_file(store->location, version, ".checkpoint.parquet", arena);
-    struct str hint =
-        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
+    struct str location = checkpoint->out.file, hint = checkpoint->out.hint;
     struct str text = arena_printf(
         arena, "{\"version\":%" PRId64 ",\"size\":%" PRIu64 ",\"numOfAddFiles\":%" PRIu64 "}",
         version, checkpoint->actions, checkpoint->files);
@@ -185,21 +188,45 @@ static status store_files(struct checkpoint *checkpoint, struct arena *arena, st
     return store->replace(store, hint, text, diag);
 }
 
+static status write_all(struct checkpoint *checkpoint, const struct delta_segment *segment,
+                        struct arena *arena, struct diag *diag)
+{
+    struct foreign_store *store = checkpoint->store;
+    const struct delta_reading reading = {
+        store, (1U << DELTA_SIDECAR) - 1, true, NULL, add_action, checkpoint};
+    struct rows_options options = {.file_bytes = UINT64_MAX / 2, .allocator = store->allocator};
+    TRY(describe(checkpoint, arena, diag, &options.metadata));
+    TRY(rows_create(&options, diag, &checkpoint->batch));
+    status result = delta_replay(segment, &reading, diag);
+    if (is_ok(result) && checkpoint->out.store != NULL)
+        result = store_files(checkpoint, arena, diag);
+    rows_destroy(checkpoint->batch);
+    return result;
+}
+
 status delta_checkpoint_write(struct foreign_store *store, const struct delta_segment *segment,
                               const struct delta_state *state, struct arena *arena,
                               struct diag *diag, uint64_t *out_actions)
 {
-    struct checkpoint checkpoint = {.store = store, .state = state};
-    const struct delta_reading reading = {
-        store, (1U << DELTA_SIDECAR) - 1, true, NULL, add_action, &checkpoint};
-    struct rows_options options = {.file_bytes = UINT64_MAX / 2, .allocator = store->allocator};
+    struct checkpoint checkpoint = {.store = store, .state = state, .out.store = store};
     ASSERT(segment->version > segment->checkpoint.version && state->protocol != NULL);
-    TRY(describe(&checkpoint, arena, diag, &options.metadata));
-    TRY(rows_create(&options, diag, &checkpoint.batch));
-    status result = delta_replay(segment, &reading, diag);
-    if (is_ok(result))
-        result = store_files(&checkpoint, arena, diag);
-    rows_destroy(checkpoint.batch);
+    checkpoint.out.file =
+        delta_log_file(store->location, state->version, ".checkpoint.parquet", arena);
+    checkpoint.out.hint =
+        arena_printf(arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location));
+    status result = write_all(&checkpoint, segment, arena, diag);
     *out_actions = checkpoint.actions;
     return result;
+}
+
+status delta_checkpoint_copy(struct foreign_store *store, const struct delta_segment *segment,
+                             const struct delta_checkpoint_copy *copy, struct arena *arena,
+                             struct diag *diag)
+{
+    struct delta_state state;
+    struct checkpoint checkpoint = {.store = store, .state = &state, .out = *copy};
+    TRY(delta_state_replay(store, segment, arena, diag, &state));
+    /* A feature that tarn does not know may have fields that the checkpoint would lose. */
+    TRY(delta_protocol_check(state.protocol, true, diag));
+    return write_all(&checkpoint, segment, arena, diag);
 }

@@ -1,5 +1,6 @@
 delta_lib = static_library('delta',
-  'actions.c', 'checkpoint.c', 'columns.c', 'log.c', 'paths.c', 'properties.c', 'settings.c',
+  'actions.c', 'checkpoint.c', 'columns.c', 'copying.c', 'log.c', 'paths.c', 'properties.c',
+  'settings.c',
   'state.c', 'tally.c', 'tidy.c', 'values.c', 'vector.c', 'whole.c', 'from_iceberg/changes.c',
   'from_iceberg/definition.c', 'from_iceberg/files.c', 'from_iceberg/prepare.c',
   'from_iceberg/checks.c', 'from_iceberg/features.c', 'from_iceberg/limits.c',

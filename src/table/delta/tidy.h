@@ -6,7 +6,7 @@
  * It works on the published commits alone, so it may run beside any commit, and twice at once.
  */
 #include "base/id_set.h"
-#include "table/delta/state.h"
+#include "table/delta/copying.h"
 
 struct delta_tidied {
     int64_t version;  /* of the newest checkpoint */
@@ -21,6 +21,15 @@ status delta_tidy(struct foreign_store *store, struct arena *arena, struct diag 
 status delta_checkpoint_write(struct foreign_store *store, const struct delta_segment *segment,
                               const struct delta_state *state, struct arena *arena,
                               struct diag *diag, uint64_t *out_actions);
+/* A checkpoint for a copy of the table. It and the text of _last_checkpoint go to another store. */
+struct delta_checkpoint_copy {
+    struct delta_copying *copying;
+    struct foreign_store *store; /* NULL: nothing is written */
+    struct str file, hint;
+};
+status delta_checkpoint_copy(struct foreign_store *store, const struct delta_segment *segment,
+                             const struct delta_checkpoint_copy *copy, struct arena *arena,
+                             struct diag *diag);
 /* Whether a remove is young enough to keep its file and its vector. */
 bool delta_remove_is_young(const struct foreign_store *store, const struct delta_state *state,
                            const struct json *removal);
