@@ -8,6 +8,9 @@
  *     when it is older than the retention of files. That needs a listing of the table, so it is
  *     done once a day. Data files go by Iceberg's expiry and by the removal of orphans.
  *
+ * T3  A checkpoint is taken back if its commit has changed meanwhile. The log was replaced then, as
+ *     a copy's log may be, and the checkpoint would give the new log the rows of the old one.
+ *
  * Spec: https://github.com/delta-io/delta/blob/master/PROTOCOL.md ("Metadata Cleanup")
  */
 #include "table/delta/tidy.h"
@@ -19,7 +22,7 @@
 
 #define SWEPT DELTA_VECTORS "/_swept"
 
-enum { AT_ONCE = 1000, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
+enum { AT_ONCE = 1000, HEAD_BYTES = 4096, HOUR_MS = 3600 * 1000, DAY_MS = 24 * HOUR_MS };
 
 struct tidy {
     struct foreign_store *store;
@@ -158,6 +161,45 @@ static status sweep_table(struct tidy *tidy, const struct delta_segment *segment
     return store->replace(store, mark, now, diag);
 }
 
+/* --- the checkpoint (T3) --- */
+
+/* The beginning of a commit has its time and its id. *out is empty if the commit is gone. */
+static status read_head(struct tidy *tidy, int64_t version, struct diag *diag, struct str *out)
+{
+    struct foreign_store *store = tidy->store;
+    struct str commit = delta_log_file(store->location, version, ".json", tidy->arena);
+    uint64_t size = 0;
+    *out = STR("");
+    status read = commit.data == NULL ? NO_MEMORY(diag) : store->size(store, commit, diag, &size);
+    if (is_ok(read))
+        read =
+            store->read_range(store, commit, 0, u64_min(size, HEAD_BYTES), tidy->arena, diag, out);
+    if (read.code != STATUS_NOT_FOUND)
+        return read;
+    diag_reset(diag);
+    return OK;
+}
+
+/* `head` was read before anything else of the segment. */
+static status write_checkpoint(struct tidy *tidy, const struct delta_segment *segment,
+                               struct str head, struct diag *diag)
+{
+    struct foreign_store *store = tidy->store;
+    struct str now;
+    TRY(delta_checkpoint_write(store, segment, &tidy->state, tidy->arena, diag,
+                               &tidy->out->actions));
+    TRY(read_head(tidy, segment->version, diag, &now));
+    if (str_eq(now, head))
+        return OK;
+    const struct str files[] = {
+        arena_printf(tidy->arena, "%.*s/" DELTA_LOG "/_last_checkpoint", STR_ARG(store->location)),
+        delta_log_file(store->location, segment->version, ".checkpoint.parquet", tidy->arena)};
+    if (files[0].data == NULL || files[1].data == NULL)
+        return NO_MEMORY(diag);
+    TRY(store->remove(store, files, COUNTOF(files), diag));
+    return FAIL(diag, UNAVAILABLE, "the Delta log was replaced while its checkpoint was written");
+}
+
 static status tidy_all(struct tidy *tidy, struct diag *diag)
 {
     struct foreign_store *store = tidy->store;
@@ -169,14 +211,16 @@ static status tidy_all(struct tidy *tidy, struct diag *diag)
                     "the Delta log of %.*s has neither a checkpoint nor its first commit; see "
                     "docs/reference/damage.md",
                     STR_ARG(str_cut(store->location, 300)));
+    struct str head = STR("");
+    if (segment.version > segment.checkpoint.version)
+        TRY(read_head(tidy, segment.version, diag, &head));
     /* A checkpoint would make the loss final, and hide it. */
     TRY(delta_check_whole(store, segment.checkpoint.version + 1, segment.version, diag));
     TRY(delta_state_replay(store, &segment, tidy->arena, diag, &tidy->state));
     TRY(delta_protocol_check(tidy->state.protocol, true, diag));
     tidy->out->version = segment.version;
     if (segment.version > segment.checkpoint.version)
-        TRY(delta_checkpoint_write(store, &segment, &tidy->state, tidy->arena, diag,
-                                   &tidy->out->actions));
+        TRY(write_checkpoint(tidy, &segment, head, diag));
     TRY(sweep_table(tidy, &segment, diag));
     return cut_log(tidy, diag);
 }

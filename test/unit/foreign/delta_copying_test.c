@@ -147,12 +147,37 @@ static void a_checkpoint_is_rewritten_too(void **state)
                         "{\"version\":0,\"size\":3,\"numOfAddFiles\":1}");
 }
 
+/* A tidying calls this between its checkpoint and its hint. */
+static status replace_log(struct foreign_store *store, struct diag *diag)
+{
+    struct arena *arena = &CONTAINER_OF(store, struct memory_store, base)->arena;
+    return store->replace(store, delta_log_file(store->location, 0, ".json", arena),
+                          STR("{\"commitInfo\":{\"timestamp\":2}}\n"), diag);
+}
+
+static void the_checkpoint_of_a_replaced_log_is_taken_back(void **state)
+{
+    struct fixture *f = *state;
+    struct foreign_store *store = &f->files.base;
+    struct arena *arena = &f->files.arena;
+    struct delta_tidied tidied;
+    const struct str commit =
+        STR("{\"protocol\":{\"minReaderVersion\":1,\"minWriterVersion\":2}}\n" METADATA("old"));
+    assert_true(is_ok(
+        foreign_put(store, delta_log_file(store->location, 0, ".json", arena), commit, NULL)));
+    store->keep = replace_log;
+    assert_int_equal(delta_tidy(store, arena, &f->diag, &tidied).code, STATUS_UNAVAILABLE);
+    assert_int_equal(f->files.count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(relative_paths_keep_their_bytes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(absolute_paths_lead_into_the_copy, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_the_tables_own_id_changes, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_checkpoint_of_a_replaced_log_is_taken_back, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(damage_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_checkpoint_is_rewritten_too, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
