@@ -38,6 +38,7 @@ status published_find_delta(struct catalog_context *context, uint32_t warehouse,
     struct catalog_delta_log log;
 
     TRY(catalog_delta_get(context, warehouse, table, &log));
+    TRY(catalog_delta_check_settled(&log, context->diag));
     *out = (struct published_delta){STR(""), log.commit_count > 0, log.mode == DELTA_BY_CATALOG};
     if (out->is_in_outbox) {
         const struct catalog_delta_commit *last = &log.commits[log.commit_count - 1];

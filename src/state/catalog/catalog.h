@@ -69,6 +69,7 @@ struct catalog_request {
     bool purge;                  /* purgeRequested=true */
     bool force;                  /* force=true: drops at once, also a protected object */
     bool with_hive;              /* x-hive=true: the caller knows Hive tables (hive/rest.c) */
+    bool with_delta_log;         /* x-delta-log=true: see catalog_delta_describe */
     struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
     struct str if_none_match;    /* header value, empty when absent */
     struct str client;           /* the program, as it names itself; printable ASCII, or empty */
@@ -177,6 +178,7 @@ struct catalog_response {
     uint64_t object_id;
     bool refs_only;
     bool hides_snapshots; /* the body lists no snapshot, whatever the refs name */
+    bool with_delta_log;  /* as in the request */
     bool with_config;     /* LoadTableResult carries "config", a commit answer does not */
     struct str etag;      /* empty: none */
     /* Of a TABLE or VIEW body: the location of its metadata.json. Idempotency records keep it. */
@@ -343,7 +345,11 @@ struct catalog_delta_commit {
     struct str table; /* its location */
     struct str file;  /* the name of the staged file; empty: there is no commit */
     int64_t version, timestamp_ms;
-    uint64_t size_bytes;
+    uint64_t size_bytes; /* 0: unknown */
+    /* A copy of a table publishes more staged files before this one (table/delta/copying.h). */
+    uint32_t earlier;                          /* the number of versions just before this one */
+    int64_t first_checkpoint, last_checkpoint; /* their versions; 0: none */
+    bool replaces;                             /* The log that the folder has is deleted first. */
 };
 
 struct catalog_publish_job {

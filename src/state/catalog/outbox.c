@@ -21,6 +21,7 @@
 #include "state/catalog/rows.h"
 #include "state/catalog/stream.h"
 #include "state/catalog/table/table.h"
+#include "table/delta/copying.h"
 
 /* --- writing rows --- */
 
@@ -64,9 +65,15 @@ status outbox__put(struct catalog_context *context, const struct catalog_warehou
 #define DELTA(name, kind, member)                                                                  \
     FIELD(struct catalog_delta_commit, name, kind, member, FIELD_ALWAYS | FIELD_NEEDED)
 static const struct field delta_items[] = {
-    DELTA("table", FIELD_TEXT, table), DELTA("file", FIELD_TEXT, file),
-    DELTA("version", FIELD_I64, version), DELTA("timestamp-ms", FIELD_I64, timestamp_ms),
-    DELTA("size", FIELD_U64, size_bytes)};
+    DELTA("table", FIELD_TEXT, table),
+    DELTA("file", FIELD_TEXT, file),
+    DELTA("version", FIELD_I64, version),
+    DELTA("timestamp-ms", FIELD_I64, timestamp_ms),
+    DELTA("size", FIELD_U64, size_bytes),
+    FIELD(struct catalog_delta_commit, "earlier", FIELD_U32, earlier, 0),
+    FIELD(struct catalog_delta_commit, "first-checkpoint", FIELD_I64, first_checkpoint, 0),
+    FIELD(struct catalog_delta_commit, "last-checkpoint", FIELD_I64, last_checkpoint, 0),
+    FIELD(struct catalog_delta_commit, "replaces", FIELD_BOOL, replaces, 0)};
 static const struct fields delta_fields = {delta_items, COUNTOF(delta_items), "a Delta commit",
                                            .row_status = STATUS_CORRUPT};
 
@@ -93,6 +100,26 @@ status outbox__add_delta(struct catalog_context *context, const struct catalog_w
     return warehouse->publish == PUBLISH_SYNC ? OK : await_version(context, version, response);
 }
 
+/* Appends the commit of a row, after the earlier ones that are published with it. */
+static status add_commits(struct catalog_context *context, const struct json *row,
+                          struct catalog_delta_commit **list, size_t *count, size_t *capacity)
+{
+    struct catalog_delta_commit last = {.version = 0};
+
+    TRY(rows__read_struct(context, row, &delta_fields, &last));
+    for (int64_t version = last.version - last.earlier; version <= last.version; version++) {
+        struct catalog_delta_commit commit = last;
+        if (version < last.version)
+            commit = (struct catalog_delta_commit){
+                last.table, delta_staged_sibling(last.file, version, ".json", context->arena),
+                version};
+        if (commit.file.data == NULL || !ARENA_GROW(context->arena, *list, *count, *capacity))
+            return NO_MEMORY(context->diag);
+        (*list)[(*count)++] = commit;
+    }
+    return OK;
+}
+
 status outbox__delta_commits(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                              struct catalog_delta_commit **out, size_t *out_count)
 {
@@ -111,9 +138,7 @@ status outbox__delta_commits(struct catalog_context *context, uint32_t warehouse
         if (found)
             TRY_OUT(result, rows__parse(context, value, &row));
         if ((row = json_get(row, "delta")) != NULL)
-            result = ARENA_GROW(context->arena, *out, *out_count, capacity)
-                         ? rows__read_struct(context, row, &delta_fields, &(*out)[(*out_count)++])
-                         : NO_MEMORY(context->diag);
+            result = add_commits(context, row, out, out_count, &capacity);
     }
 out:
     kv_close(cursor);

@@ -51,7 +51,8 @@ struct stream_plan {
     struct diag *diag;
     uint32_t warehouse;
     uint64_t object_id;
-    bool refs_only, hides_snapshots;
+    bool refs_only, hides_snapshots, with_delta_log;
+    struct str delta_log;     /* the member "delta-log" of a wrapped table; empty: it has none */
     bool wrapped;             /* {"metadata-location":..,"metadata":{..}}; else the bare document */
     bool with_config;         /* wrapped and with "config":{} */
     struct str access;        /* replaces "config":{}; empty: nothing does */

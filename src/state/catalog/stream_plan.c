@@ -133,6 +133,10 @@ status stream_end(struct stream_plan *plan)
 {
     if (plan->wrapped && plan->with_config)
         write_config(plan);
+    if (plan->delta_log.size > 0) {
+        buf_str(&plan->text, STR(",\"delta-log\":"));
+        buf_str(&plan->text, plan->delta_log);
+    }
     if (plan->wrapped)
         buf_byte(&plan->text, '}');
     flush_text(plan);

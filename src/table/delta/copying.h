@@ -31,6 +31,8 @@ void delta_write_ending(const struct delta_state *state, int64_t timestamp_ms, s
 #define DELTA_STAGED_CHECKPOINT ".checkpoint.parquet"
 #define DELTA_STAGED_HINT ".hint"       /* the text of _last_checkpoint */
 #define DELTA_STAGED_CLEARED ".cleared" /* The log that the run replaces has been deleted. */
+/* The outbox lists the commits of a run one by one, so their number has a limit. */
+enum { DELTA_RUN_VERSIONS_MAX = 100000 };
 /* `sibling` is the name of any staged commit of the run. data == NULL: no memory. */
 struct str delta_staged_sibling(struct str sibling, int64_t version, const char *ending,
                                 struct arena *arena);

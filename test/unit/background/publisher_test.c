@@ -455,8 +455,8 @@ static void test_versions_before_a_known_one_are_written_again(void **state)
     struct fake_s3 *fake = open_cloud(f, publisher);
     assert_true(worker_until(f, outbox_is_empty));
     publisher_close(publisher);
-    assert_true(
-        is_ok(writers_open(env_linux(), f->node, f->stores, &f->log, NULL, &f->diag, &writers)));
+    assert_true(is_ok(
+        writers_open(env_linux(), f->node, f->stores, NULL, &f->log, NULL, &f->diag, &writers)));
     for (int i = 0; i < 3; i++) {
         made[i] = commit_to(f, 0, i);
         if (i == 2)

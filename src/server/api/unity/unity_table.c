@@ -101,6 +101,8 @@ static void write_commits(struct json_writer *w, const struct catalog_delta_log 
     jw_put_array(w, "commits");
     for (size_t i = log->commit_count; i-- > 0 && log->mode == DELTA_BY_CATALOG;) {
         const struct catalog_delta_commit *commit = &log->commits[i];
+        if (commit->size_bytes == 0) /* It is of a copy. The client finds it in the folder. */
+            break;
         jw_object(w);
         jw_put_i64(w, "version", commit->version);
         jw_put_i64(w, "timestamp", commit->timestamp_ms);

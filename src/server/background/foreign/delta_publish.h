@@ -4,8 +4,10 @@
  * delta_publish.h - puts a ratified Delta commit into its log.
  */
 #include "io/object_store/object.h"
+#include "server/background/removal/gate.h"
 #include "state/catalog/catalog.h"
 
-/* Copies a staged commit into the log. UNPROCESSABLE: it can never succeed. */
-status delta_publish(struct object_store *store, const struct catalog_delta_commit *commit,
-                     struct arena *arena, struct diag *diag);
+/* Copies the job's staged commit into the log, after the files that a copy of a table has staged
+ * with it. It can be repeated. UNPROCESSABLE: it can never succeed. */
+status delta_publish(struct object_store *store, struct gate *gate,
+                     const struct catalog_publish_job *job, struct arena *arena, struct diag *diag);

@@ -187,6 +187,7 @@ static status prepare_tidy(struct catalog_work *work, struct catalog_context *co
     TRY(prepare(work, context));
     if (work->foreign->log.mode == DELTA_BY_PATH || work->foreign->log.state.version < 0)
         return OK;
+    TRY(catalog_delta_check_settled(&work->foreign->log, context->diag));
     return catalog_delta_metadata(context, work->place.warehouse.id, work->place.table.object_id,
                                   &work->foreign->metadata);
 }

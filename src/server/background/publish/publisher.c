@@ -377,7 +377,7 @@ status publisher_open(struct env *env, struct node *node, struct stores *stores,
     publisher->log = log;
     publisher->listener.applied = on_applied;
     atomic_store(&publisher->backlog, 1); /* unknown until the first round */
-    status result = writers_open(env, node, stores, log, metrics, diag, &publisher->writers);
+    status result = writers_open(env, node, stores, gate, log, metrics, diag, &publisher->writers);
     publisher->loop = (struct loop){&loop_kind, publisher, node};
     if (is_ok(result))
         result = loop_start(&publisher->loop, env, diag);

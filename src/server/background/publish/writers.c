@@ -38,6 +38,7 @@ struct writers {
     struct env *env;
     struct node *node;
     struct stores *stores;
+    struct gate *gate;
     struct log *log;
     struct metrics *metrics;
     struct pool *pool;
@@ -164,9 +165,10 @@ static status source_fill(struct object_source *self, char *out, size_t capacity
 
 /* A commit that can never be published must not hold up the metadata files after it. */
 static status write_delta(struct writers *writers, struct object_store *store, struct arena *arena,
-                          const struct catalog_delta_commit *commit, struct diag *diag)
+                          const struct catalog_publish_job *job, struct diag *diag)
 {
-    status result = delta_publish(store, commit, arena, diag);
+    const struct catalog_delta_commit *commit = &job->delta;
+    status result = delta_publish(store, writers->gate, job, arena, diag);
 
     if (result.code != STATUS_UNPROCESSABLE)
         return result;
@@ -187,7 +189,7 @@ static status write_file(struct writers *writers, struct kv_reader *view, struct
     enum http_coding coding = job->gzip ? CODING_GZIP : CODING_IDENTITY;
     TRY(stores_get_by_id(writers->stores, view, arena, job->version.warehouse, diag, &store));
     if (job->delta.file.size > 0) {
-        TRY(write_delta(writers, store, arena, &job->delta, diag));
+        TRY(write_delta(writers, store, arena, job, diag));
         damage_check_delta_log(writers->log, writers->env, store, view, &job->version, &job->delta,
                                arena);
     }
@@ -456,8 +458,9 @@ void writers_want(struct writers *writers, const struct writers_span *spans, siz
     pthread_mutex_unlock(&writers->lock);
 }
 
-status writers_open(struct env *env, struct node *node, struct stores *stores, struct log *log,
-                    struct metrics *metrics, struct diag *diag, struct writers **out)
+status writers_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
+                    struct log *log, struct metrics *metrics, struct diag *diag,
+                    struct writers **out)
 {
     struct writers *writers = mem_zalloc(sizeof(*writers));
     if (writers == NULL)
@@ -465,6 +468,7 @@ status writers_open(struct env *env, struct node *node, struct stores *stores, s
     writers->env = env;
     writers->node = node;
     writers->stores = stores;
+    writers->gate = gate;
     writers->log = log;
     writers->metrics = metrics;
     writers->waits_end = &writers->waits;

@@ -17,8 +17,9 @@ enum {
 
 struct writers;
 /* The arguments must stay valid until writers_close. */
-status writers_open(struct env *env, struct node *node, struct stores *stores, struct log *log,
-                    struct metrics *metrics, struct diag *diag, struct writers **out);
+status writers_open(struct env *env, struct node *node, struct stores *stores, struct gate *gate,
+                    struct log *log, struct metrics *metrics, struct diag *diag,
+                    struct writers **out);
 /* Finishes the files being written and calls every wait. NULL is fine. */
 void writers_close(struct writers *writers);
 

@@ -82,6 +82,18 @@ struct catalog_delta_log {
 /* In the context's arena. NO_SUCH_TABLE. */
 status catalog_delta_get(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                          struct catalog_delta_log *out);
+/* EXHAUSTED: a copy is replacing the files of this log, so they must not be read yet. */
+status catalog_delta_check_settled(const struct catalog_delta_log *log, struct diag *diag);
+/*
+ * What a copy needs to know of the log. A load with x-delta-log=true has it as "delta-log", so that
+ * it belongs to exactly the loaded version, also at an earlier moment:
+ *
+ *   {"state": {…},                                   absent: the catalog knows no log
+ *    "unpublished": [{"version": 7, "file": "…"}],   these may exist only as staged files
+ *    "is-settled": true}                             false: see catalog_delta_check_settled
+ */
+status catalog_delta_describe(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str *out);
 /* The table's metadata without its history. */
 status catalog_delta_metadata(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                               struct str *out);

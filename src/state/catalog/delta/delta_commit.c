@@ -55,6 +55,7 @@ static status describe_log(struct table_edit *edit, struct catalog_delta_step *s
     if (edit->creating)
         return OK;
     TRY(delta__read_log(context, edit->place->warehouse.id, edit->id, &edit->base, &log));
+    TRY(catalog_delta_check_settled(&log, context->diag));
     if (log.commit_count >= UNPUBLISHED_MAX)
         return FAIL(context->diag, EXHAUSTED,
                     "the storage cannot take Delta commits as fast as they come; try again");
@@ -364,15 +365,35 @@ static status is_checkpoint_due(struct table_edit *edit, const struct delta_prep
     return OK;
 }
 
+status delta__update_index(struct table_edit *edit)
+{
+    if (edit->creating || (edit->now.delta_mode == edit->base.delta_mode &&
+                           edit->now.follows_hudi == edit->base.follows_hudi))
+        return OK;
+    TRY(delta__index(edit->context, edit->place, edit->id, &edit->base, false));
+    return delta__index(edit->context, edit->place, edit->id, &edit->now, true);
+}
+
+status delta__add_to_outbox(struct table_edit *edit, const struct delta_prepared *prepared,
+                            const struct catalog_delta_commit *commit,
+                            struct catalog_response *response)
+{
+    const struct catalog_version version = {edit->place->warehouse.id, edit->id, edit->now.version};
+
+    if (prepared != NULL)
+        TRY(is_checkpoint_due(edit, prepared, &response->needs_checkpoint));
+    if (prepared != NULL && response->needs_checkpoint) {
+        edit->now.delta_tidied = prepared->state.version;
+        TRY(table__header_put(edit));
+    }
+    return outbox__add_delta(edit->context, &edit->place->warehouse, &version, commit, response);
+}
+
 status delta__finish(struct table_edit *edit, struct catalog_response *response)
 {
     struct catalog_context *context = edit->context;
 
-    if (!edit->creating && (edit->now.delta_mode != edit->base.delta_mode ||
-                            edit->now.follows_hudi != edit->base.follows_hudi)) {
-        TRY(delta__index(context, edit->place, edit->id, &edit->base, false));
-        TRY(delta__index(context, edit->place, edit->id, &edit->now, true));
-    }
+    TRY(delta__update_index(edit));
     if (edit->delta == NULL || edit->delta->step == NULL)
         return OK;
     ASSERT(edit->delta->step->is_ready);
@@ -381,14 +402,8 @@ status delta__finish(struct table_edit *edit, struct catalog_response *response)
         return OK;
     if (context->delta->has_commit)
         TRY(keep_name(edit, &context->delta->commit));
-    TRY(is_checkpoint_due(edit, prepared, &response->needs_checkpoint));
-    if (response->needs_checkpoint) {
-        edit->now.delta_tidied = prepared->state.version;
-        TRY(table__header_put(edit));
-    }
-    const struct catalog_version version = {edit->place->warehouse.id, edit->id, edit->now.version};
     const struct catalog_delta_commit commit = {edit->now.location, prepared->name,
                                                 prepared->state.version,
                                                 prepared->state.timestamp_ms, prepared->size_bytes};
-    return outbox__add_delta(context, &edit->place->warehouse, &version, &commit, response);
+    return delta__add_to_outbox(edit, prepared, &commit, response);
 }

@@ -20,6 +20,11 @@ status delta__begin(struct table_edit *edit, bool *out_skips, bool *out_had_happ
 status delta__decide(struct table_edit *edit);
 /* After the edit has its version. */
 status delta__finish(struct table_edit *edit, struct catalog_response *response);
+/* The two parts of delta__finish, for a copy of a table. Without `prepared`, no tidying is due. */
+status delta__update_index(struct table_edit *edit);
+status delta__add_to_outbox(struct table_edit *edit, const struct delta_prepared *prepared,
+                            const struct catalog_delta_commit *commit,
+                            struct catalog_response *response);
 
 /* --- delta_rules.c --- */
 

@@ -7,8 +7,10 @@
  * instead, so that it travels with the table's metadata file.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/history/history.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/scan_rows.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 
@@ -70,6 +72,55 @@ status catalog_delta_get(struct catalog_context *context, uint32_t warehouse, ui
     return delta__read_log(context, warehouse, table, &header, out);
 }
 
+status catalog_delta_check_settled(const struct catalog_delta_log *log, struct diag *diag)
+{
+    for (size_t i = 0; i < log->commit_count; i++)
+        if (log->commits[i].replaces)
+            return FAIL(diag, EXHAUSTED,
+                        "The table's Delta log is being replaced by that of its source. Try again, "
+                        "and run tarn conditions if this lasts");
+    return OK;
+}
+
+status catalog_delta_describe(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                              struct str *out)
+{
+    struct buf text = rows__buf(context);
+    struct catalog_delta_log log;
+    struct json_writer w;
+
+    TRY(catalog_delta_get(context, warehouse, table, &log));
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    if (log.state.version >= 0) {
+        jw_key(&w, "state");
+        delta_state_write(&log.state, &w);
+    }
+    jw_put_array(&w, "unpublished");
+    for (size_t i = 0; i < log.commit_count; i++) {
+        jw_object(&w);
+        jw_put_i64(&w, "version", log.commits[i].version);
+        jw_put_str(&w, "file", log.commits[i].file);
+        jw_end(&w);
+    }
+    jw_end(&w);
+    jw_put_bool(&w, "is-settled", is_ok(catalog_delta_check_settled(&log, NULL)));
+    jw_end(&w);
+    *out = buf_view(&text);
+    return buf_finish(&text, "the state of a Delta log", context->diag);
+}
+
+/* A standby reads the state as it was at a moment (history/table_versions.c). */
+static status keep_history(struct table_edit *edit, const struct key *key)
+{
+    struct catalog_context *context = edit->context;
+    bool is_upgraded = false;
+
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_6, context->diag, &is_upgraded));
+    return is_upgraded && !edit->creating ? history_keep_row(context, &edit->place->warehouse, key)
+                                          : OK;
+}
+
 status delta__put_state(struct table_edit *edit, const struct delta_state *state)
 {
     struct catalog_context *context = edit->context;
@@ -85,13 +136,18 @@ status delta__put_state(struct table_edit *edit, const struct delta_state *state
     edit->now.delta_row_id = state == NULL ? 0 : state->next_row_id;
     if (state == NULL) {
         edit->now.delta_tidied = 0;
+        if (found)
+            TRY(keep_history(edit, &key));
         return found ? kv_delete(context->batch, key_str(&key), context->diag) : OK;
     }
     struct delta_state lasting = *state;
     lasting.version = lasting.timestamp_ms = lasting.next_row_id = 0;
     json_writer_init(&w, &text);
     delta_state_write(&lasting, &w);
-    return found && str_eq(stored, buf_view(&text)) ? OK : rows__put(context, &key, &text);
+    if (found && str_eq(stored, buf_view(&text)))
+        return OK;
+    TRY(keep_history(edit, &key));
+    return rows__put(context, &key, &text);
 }
 
 /* --- the table without its history --- */

@@ -38,6 +38,7 @@ static enum treatment treatment_of_part(struct str key)
     case PART_SCHEMA:
     case PART_SPEC:
     case PART_ORDER:
+    case PART_DELTA:
     case PART_ENCRYPTION_KEY: return KEPT;
     case PART_REF: return REF;
     case PART_SNAPSHOT_ID:

@@ -7,14 +7,18 @@
  * named takes 16 bytes for its uuid, and any other one its text. The texts of a header rarely
  * change. When they do, the whole old header is kept too, under the key of the header and a 't'.
  *
+ * From cluster version 16 on, a table whose Delta log tarn writes has that log's three numbers as
+ * varints before the metadata file. At a moment without them, a table seems to have no log yet.
+ *
  * Snapshots and log entries need no history rows, since the ordinals of a header bound them
  * (table.h T2). So a table at a moment has no snapshot that has expired since.
  */
 #include "state/catalog/history/history_internal.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 
-enum { NAMED_FILE = 1, GZIP_FILE = 2, FOLLOWS_HUDI = 4, MODE_SHIFT = 3 };
+enum { NAMED_FILE = 1, GZIP_FILE = 2, FOLLOWS_HUDI = 4, MODE_SHIFT = 3, HAS_DELTA = 32 };
 
 /* Times are stored as their distance from the entry's stamp, which is shorter. */
 struct record {
@@ -110,7 +114,11 @@ status history__keep_header(struct table_edit *edit)
     struct buf value;
     if (edit->creating || !history_is_kept(warehouse))
         return OK;
-    const struct record record = {parse_file(base, &uuid) |
+    bool has_delta = false;
+    if (base->delta_versions > 0)
+        TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_6, context->diag,
+                                    &has_delta));
+    const struct record record = {parse_file(base, &uuid) | (has_delta ? HAS_DELTA : 0) |
                                       (base->follows_hudi ? FOLLOWS_HUDI : 0) |
                                       (uint64_t)base->delta_mode << MODE_SHIFT,
                                   base->version,
@@ -134,6 +142,11 @@ status history__keep_header(struct table_edit *edit)
     for (size_t i = 0; i < RECORD_NUMBERS; i++)
         buf_varint(&value, numbers[i]);
     buf_u64le(&value, (uint64_t)base->current_snapshot_id);
+    if (has_delta) {
+        buf_varint(&value, (uint64_t)base->delta_versions);
+        buf_varint(&value, (uint64_t)base->delta_ms);
+        buf_varint(&value, (uint64_t)base->delta_row_id);
+    }
     if ((record.flags & NAMED_FILE) != 0)
         buf_append(&value, uuid.bytes, sizeof(uuid.bytes));
     else
@@ -158,10 +171,14 @@ static status read_record(struct catalog_context *context, const struct history_
         numbers[i] = cursor_varint(&at);
     memcpy(&record, numbers, sizeof(record));
     header->current_snapshot_id = (int64_t)cursor_u64le(&at);
+    bool has_delta = (record.flags & HAS_DELTA) != 0;
+    header->delta_versions = has_delta ? (int64_t)cursor_varint(&at) : 0;
+    header->delta_ms = has_delta ? (int64_t)cursor_varint(&at) : 0;
+    header->delta_row_id = has_delta ? (int64_t)cursor_varint(&at) : 0;
     if (at.failed)
         return FAIL(context->diag, CORRUPT, "the history row of a table is too short");
     header->follows_hudi = (record.flags & FOLLOWS_HUDI) != 0;
-    header->delta_mode = (uint32_t)(record.flags >> MODE_SHIFT);
+    header->delta_mode = (uint32_t)(record.flags % HAS_DELTA >> MODE_SHIFT);
     header->version = record.version;
     header->next_snapshot = record.next_snapshot;
     header->snapshot_count = record.snapshot_count;

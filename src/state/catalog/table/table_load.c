@@ -51,8 +51,9 @@ status table__load(struct catalog_context *context, const struct catalog_request
     response.hides_snapshots = header.current_snapshot_id == TABLE_NO_SNAPSHOT &&
                                header.snapshot_count > 0 &&
                                str_starts(request->client, STR("duckdb/"));
-    if (response.hides_snapshots) /* the tag stands for the body that other clients get */
-        response.etag = STR("");
+    response.with_delta_log = request->with_delta_log;
+    if (response.hides_snapshots || response.with_delta_log)
+        response.etag = STR(""); /* the tag stands for the body that other clients get */
     else if (catalog__etag_matches(request->if_none_match, response.etag)) {
         response.http = 304;
         response.body = CATALOG_BODY_NONE;

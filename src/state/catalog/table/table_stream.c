@@ -7,6 +7,7 @@
  * readers need exactly that. Ranges end at the header's ordinals. So the header of an older
  * version, with newer rows, still gives the document of that version (table.h T2).
  */
+#include "state/catalog/delta/delta.h"
 #include "state/catalog/stream.h"
 #include "state/catalog/table/table.h"
 
@@ -316,5 +317,9 @@ status table__plan(struct stream_plan *plan)
     plan_state(&planner);
     TRY(plan_history(&planner));
     plan_extra(&planner);
+    struct catalog_context context = {
+        .view = plan->reader, .arena = plan->arena, .diag = plan->diag};
+    if (plan->with_delta_log)
+        TRY(catalog_delta_describe(&context, plan->warehouse, plan->object_id, &plan->delta_log));
     return stream_end(plan);
 }
