@@ -264,9 +264,10 @@ static status get_table(struct remote *remote, struct arena *arena, struct diag 
     struct str path = remote_object_path(remote, arena, &table->name, "tables");
     const struct remote_request request = {
         .method = "GET",
-        .path =
-            arena_printf(arena, "%.*s%s", STR_ARG(path),
-                         table->snapshot_id == NULL && !table->loads_all ? "?snapshots=refs" : ""),
+        .path = arena_printf(arena, "%.*s%s", STR_ARG(path),
+                             table->loads_all             ? "?x-delta-log=true"
+                             : table->snapshot_id == NULL ? "?snapshots=refs"
+                                                          : ""),
         .headers = &wish,
         .header_count = 1};
     TRY(remote_send(remote, &request, arena, diag, out));

@@ -15,7 +15,7 @@ struct remote_table {
     /* Either of these makes another snapshot than that of main the current one in `metadata`. */
     struct str branch;          /* empty: main. Commits go to this branch. */
     const int64_t *snapshot_id; /* NULL: none. Only for reading, with that snapshot's schema. */
-    bool loads_all;             /* `metadata` gets all snapshots. */
+    bool loads_all;             /* `metadata` gets all snapshots, and `answer` the Delta log. */
     const struct json *answer;  /* the catalog's LoadTableResult */
     struct str metadata_location;
     const struct table *metadata; /* without snapshots that no ref needs */

@@ -7,6 +7,7 @@
  * another cluster than the copy. Nothing here commits.
  */
 #include "base/id_set.h"
+#include "base/uuid.h"
 #include "io/object_store/transfer.h"
 #include "table/relocate/relocate.h"
 #include "worker/task.h"
@@ -44,6 +45,18 @@ struct copy_version {
     uint64_t deletions;        /* of a target (struct catalog_copy_target) */
 };
 
+/* What copy_delta_files has staged for the next commit. It is private to copy_delta.c. */
+struct copy_delta {
+    bool is_set, replaces;
+    uint64_t base;            /* a hash of the target's version, for which it was staged */
+    char tag[UUID_TEXT_SIZE]; /* in the names of the files */
+    int64_t first, last;      /* Delta versions; last < first: none */
+    int64_t first_checkpoint, last_checkpoint; /* 0: none */
+    struct hash128 last_hash;
+    uint64_t last_bytes;
+    int64_t ended_ms; /* the time of a commit that ends the log */
+};
+
 struct table_copy {
     /* The caller sets these. */
     struct worker_task *task;
@@ -56,6 +69,7 @@ struct table_copy {
     struct copy_counts counts;
     struct relocation relocation;
     struct transfer transfer;
+    struct copy_delta delta;
     struct copy_state *state; /* private to this folder */
 };
 

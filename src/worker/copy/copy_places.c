@@ -152,6 +152,7 @@ static status load_metadata(struct remote *remote, struct arena *arena, struct d
     struct str path = remote_object_path(remote, arena, &table->name, "tables");
     const struct json *metadata = NULL;
     struct remote_reply reply;
+    TRY(TEXT_PRINTF(arena, path, diag, "%.*s?x-delta-log=true", STR_ARG(path)));
     TRY(remote_call(remote, "GET", path, STR(""), arena, diag, &reply));
     if (reply.http != 200)
         return remote_refused(&reply, "GET", path, diag);
