@@ -38,6 +38,8 @@ bool history_name_split(struct str text, struct str *out_warehouse, struct str *
 status history_moment_find(struct catalog_context *context,
                            const struct catalog_warehouse *warehouse, struct str text,
                            uint64_t now_ms, struct history_moment *out);
+/* Writes MS~N, which history_moment_find reads as exactly this entry of the log. */
+status history_moment_text(struct catalog_context *context, hlc_stamp stamp, struct str *out);
 /* The earliest time that can be read; 0: the warehouse keeps no history. */
 uint64_t history_earliest_ms(const struct catalog_warehouse *warehouse, uint64_t now_ms);
 /* Writes a row, so that the log gets an entry. No moment before that entry is open any more. */

@@ -73,16 +73,41 @@ static status fail_without_history(struct catalog_context *context,
                 STR_ARG(warehouse->name));
 }
 
+status history_moment_text(struct catalog_context *context, hlc_stamp stamp, struct str *out)
+{
+    return TEXT_PRINTF(context->arena, *out, context->diag, "%" PRIu64 "~%" PRIu64, hlc_ms(stamp),
+                       stamp.value - hlc_at_ms(hlc_ms(stamp)).value);
+}
+
+/* A millisecond may have several entries, and MS~N means the one with this number. */
+static bool read_stamp(struct str text, hlc_stamp *out)
+{
+    ptrdiff_t mark = str_find(text, '~');
+    uint64_t ms = 0, number = 0;
+    if (!read_time(mark < 0 ? text : str_slice(text, 0, (size_t)mark), &ms))
+        return false;
+    ms = u64_min(ms, hlc_ms(HISTORY_NOW) - 1);
+    *out = history__end_of(ms);
+    if (mark < 0)
+        return true;
+    if (!str_to_u64(str_from_pos(text, (size_t)mark + 1), &number) || number >= hlc_at_ms(1).value)
+        return false;
+    out->value = hlc_at_ms(ms).value + number;
+    return true;
+}
+
 static status find_time(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                         struct str text, uint64_t now_ms, struct history_moment *out)
 {
-    uint64_t earliest_ms = history_earliest_ms(warehouse, now_ms), ms = 0;
+    uint64_t earliest_ms = history_earliest_ms(warehouse, now_ms);
     char limit[TIMEFMT_SIZE];
-    if (!read_time(text, &ms))
+    hlc_stamp stamp;
+    if (!read_stamp(text, &stamp))
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "\"%.*s\" is neither the name of a point nor a time. A time has a zone, as in "
                     "2027-01-04T09:14:00Z or 2027-01-04T10:14+01:00, or is in unix milliseconds",
                     STR_ARG(str_cut(text, SHOWN_MAX)));
+    uint64_t ms = hlc_ms(stamp);
     if (!history_is_kept(warehouse))
         return fail_without_history(context, warehouse);
     if (ms < earliest_ms) {
@@ -98,8 +123,9 @@ static status find_time(struct catalog_context *context, const struct catalog_wa
                     "%.*s is in the future: the cluster's time is %.23sZ. Check the time's zone",
                     STR_ARG(text), limit);
     }
-    *out = (struct history_moment){.stamp = history__end_of(ms)};
-    out->is_open = out->stamp.value > context->stamp.value;
+    *out = (struct history_moment){.stamp = stamp, .is_open = stamp.value > context->stamp.value};
+    if (stamp.value != history__end_of(ms).value)
+        return history_moment_text(context, stamp, &out->pinned);
     return TEXT_PRINTF(context->arena, out->pinned, context->diag, "%" PRIu64, ms);
 }
 
