@@ -25,6 +25,9 @@ struct copy_options {
     /* The bucket replicates its objects by itself. A data file inside the table's folder that has
      * not arrived is then not copied, and the copy fails with UNAVAILABLE. */
     bool awaits_files;
+    /* A snapshot that differs only in the path of its manifest list counts as copied. The target
+     * may be the original of the source, and then needs no second set of files for it. */
+    bool keeps_originals;
     /* A part copies only the data files whose path hashes to `part`, and no metadata. */
     uint32_t part, part_count; /* part_count 0: it is no part */
 };

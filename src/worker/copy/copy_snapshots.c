@@ -60,7 +60,10 @@ status copy__has_snapshot(struct table_copy *self, const struct table_snapshot *
     if (other == NULL)
         return OK;
     TRY(copy__place(self, RELOCATED_LIST, path, diag, &path));
-    *out = str_eq(json_text(other->json, "manifest-list"), path);
+    *out =
+        str_eq(json_text(other->json, "manifest-list"), path) ||
+        (self->options.keeps_originals &&
+         json_equal_but(other->json, snapshot->json, (const char *const[]){"manifest-list", NULL}));
     return OK;
 }
 
