@@ -5,7 +5,7 @@ foreach folder : [
   'table/schema', 'table/avro', 'table/iceberg', 'table/scan', 'table/parquet', 'table/writer',
   'table/relocate', 'table/foreign', 'table/hudi', 'table/delta', 'table/hive',
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
-  'state/usage', 'state/command',
+  'state/usage', 'state/standby', 'state/command',
   'io/env', 'io/net', 'io/cloud', 'io/object_store', 'io/kafka', 'io/pulsar', 'io/removal',
   'io/gpu', 'io/catalog', 'io/offload',
   'replica/raft', 'replica/storage', 'replica/node',

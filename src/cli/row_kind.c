@@ -39,6 +39,7 @@ static const char *part_text(enum key_part part)
     case PART_HIVE_FOLDER: return "folders of partitions";
     case PART_HIVE_STATISTICS: return "column statistics";
     case PART_HIVE_USERS: return "counts of partitions";
+    case PART_ORIGIN: return "the table that it follows";
     case PART_UNDO: return "undo rows of unpublished versions";
     }
     return "";

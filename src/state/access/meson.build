@@ -2,7 +2,7 @@ access_lib = static_library('access',
   'audit.c', 'begin.c', 'caller.c', 'catalog_check.c', 'changes.c', 'commit_check.c', 'condition.c',
   'copying.c', 'effects.c',
   'decide.c', 'grants.c', 'grants_scan.c', 'key_range.c', 'keys_check.c',
-  'mistakes.c', 'object.c', 'owner.c', 'past.c', 'policy.c', 'privileges.c',
+  'mirror.c', 'mistakes.c', 'object.c', 'owner.c', 'past.c', 'policy.c', 'privileges.c',
   'questions.c', 'roles.c', 'rows.c', 'rules.c', 'subjects.c', 'tenants.c', 'tokens.c',
   'user_rows.c', 'users.c', 'users_keys.c', 'views.c', 'work.c',
   include_directories: src_inc, dependencies: [base_dep, kv_dep, catalog_dep, pipelines_dep])

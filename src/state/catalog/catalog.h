@@ -136,6 +136,7 @@ struct catalog_context {
     /* An added schema gets a new id even if the table has an equal one. A restore needs that,
      * because DuckDB takes the id after the current one for its next schema. */
     bool renews_schemas;
+    bool is_replica; /* The change is a replica's own, so a read-only warehouse takes it. */
 };
 
 /* The table property with the name of the lock that its writers must hold. */
@@ -271,6 +272,13 @@ status catalog_view_names_catalog(struct catalog_context *context, uint32_t ware
 /* The location of a table or view whose creator gives none: <namespace>/<name>-<uuid>, or the same
  * without the uuid if no other object has this location. */
 enum catalog_layout { LAYOUT_UNIQUE, LAYOUT_PLAIN };
+/* Who may change a warehouse (mirror/mirror.h). The numbers are on disk. */
+enum catalog_role {
+    ROLE_WRITABLE,
+    ROLE_STANDBY, /* only its replica */
+    ROLE_LOADING, /* the same, and it cannot be read, because it equals no moment of its source */
+    ROLE_FENCED   /* nobody, since a standby takes its place */
+};
 struct catalog_warehouse {
     uint32_t id;
     struct str name;
@@ -293,6 +301,7 @@ struct catalog_warehouse {
     uint64_t history_ms;       /* how far back it can be read (history/history.h); 0: not at all */
     bool is_history_chosen;    /* else `history_ms` is the default */
     uint64_t history_since_ms; /* the history rows are complete from then on; 0: there are none */
+    uint32_t role;             /* enum catalog_role */
 };
 /* NO_SUCH_WAREHOUSE. An empty name means the default of `options`. */
 status catalog_warehouse_get(struct kv_reader *view, struct arena *arena, struct str name,

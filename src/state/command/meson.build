@@ -4,4 +4,4 @@ command_lib = static_library('command', 'command.c', 'copy.c', 'owned.c', 'parts
                  usage_dep])
 command_dep = declare_dependency(link_with: command_lib, include_directories: src_inc,
   dependencies: [access_dep, etcd_dep, jobs_dep, pipelines_dep,
-                 usage_dep])
+                 standby_dep, usage_dep])

@@ -149,8 +149,7 @@ static bool is_same(const struct json *a, const struct json *b)
                                               : json_equal(a, b);
 }
 
-/* The first field that differs, among those that choose the server for a secret. NULL: none. */
-static const char *changed_receiver(const struct json *before, const struct json *now)
+const char *pipelines__changed_receiver(const struct json *before, const struct json *now)
 {
     static const char *const fields[] = {"brokers",        "security",           "sasl-mechanism",
                                          "ca-certificate", "token-url",          "registry",
@@ -170,7 +169,7 @@ status pipelines_check_receivers(struct pipelines_context *context, struct str n
 {
     struct pipelines_row pipeline;
     TRY(pipelines_get(context, name, &pipeline));
-    const char *field = changed_receiver(pipeline.json, definition);
+    const char *field = pipelines__changed_receiver(pipeline.json, definition);
     if (field == NULL || pipeline.secrets.size == 0)
         return OK;
     return FAIL(context->catalog->diag, INVALID,

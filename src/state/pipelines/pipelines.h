@@ -220,6 +220,24 @@ bool pipelines_is_commit(const struct catalog_request *request);
 status pipelines_mutate(struct pipelines_writer *writer, const struct catalog_request *request,
                         struct catalog_response *out);
 
+/* --- for a standby (mirror.c) --- */
+
+/* Writes an array with each pipeline and its offsets, but without its secrets. A pipeline that is
+ * paused and that the array `resumes` names is described as running. */
+status pipelines_describe(struct pipelines_context *context, const struct json *resumes,
+                          struct json_writer *w);
+/*
+ * Makes the pipelines equal to such an array. All are paused. The tables must be those of the same
+ * moment. Writes an array with the names of those that run at the source. Those among them that
+ * need secrets which this cluster lacks go into the array `lacking` instead.
+ */
+status pipelines_follow(struct pipelines_context *context, const struct json *described,
+                        struct json_writer *running, struct json_writer *lacking);
+/* Pauses all pipelines, and writes an array with the names of those that were not paused. */
+status pipelines_hold(struct pipelines_context *context, struct json_writer *w);
+/* Ends the pause of the pipelines that the array names. A question stays. */
+status pipelines_release(struct pipelines_context *context, const struct json *names);
+
 /* --- answers.c --- */
 
 /* What a person can answer to a question. */

@@ -25,6 +25,8 @@ static inline uint64_t pipelines__now(const struct pipelines_context *context)
 
 /* --- rows.c, row_fields.c --- */
 
+extern const struct fields pipelines__progress_fields;  /* of struct pipelines_row */
+extern const struct fields pipelines__partition_fields; /* of struct pipelines_partition */
 /* The prefix of the pipeline's rows of one kind. */
 struct key pipelines__key(const struct pipelines_context *context,
                           const struct pipelines_row *pipeline, enum key_kind kind);
@@ -73,6 +75,10 @@ const char *pipelines__question_name(uint64_t question);
 bool pipelines__names_partitions(uint64_t question);
 /* Whether rows may have what release 0.3.3 has added. */
 status pipelines__has_0_3_3(struct pipelines_context *context, bool *out);
+
+/* pipeline.c: the first field that differs, among those that choose the server for a secret. NULL:
+ * none. */
+const char *pipelines__changed_receiver(const struct json *before, const struct json *now);
 
 /* --- rejections.c --- */
 

@@ -103,7 +103,7 @@ static const struct field progress_items[] = {
     PIPELINE("unfilled-tables", U64, unfilled_tables),
     PIPELINE("unfilled-ms", U64, unfilled_ms),
     PIPELINE("doubts", TEXT, doubts)};
-static const struct fields progress_fields = {
+const struct fields pipelines__progress_fields = {
     progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
 
 #define PARTITION(name, kind, member)                                                              \
@@ -129,9 +129,9 @@ static const struct field partition_items[] = {PARTITION("topic", TEXT, topic),
                                                PARTITION("position", TEXT, position),
                                                PARTITION("oldest", TEXT, oldest),
                                                PARTITION("new", BOOL, is_new)};
-static const struct fields partition_fields = {partition_items, COUNTOF(partition_items),
-                                               "a pipeline's partition",
-                                               .row_status = STATUS_CORRUPT};
+const struct fields pipelines__partition_fields = {partition_items, COUNTOF(partition_items),
+                                                   "a pipeline's partition",
+                                                   .row_status = STATUS_CORRUPT};
 
 /* --- any row --- */
 
@@ -164,7 +164,7 @@ status pipelines_get(struct pipelines_context *context, struct str name, struct 
                     STR_ARG(str_cut(name, PIPELINE_NAME_MAX)));
     TRY(pipeline_definition_read(out->json, catalog->arena, catalog->diag, &out->definition));
     key = pipelines__key(context, out, KEY_PIPELINE_PROGRESS);
-    TRY(pipelines__read(context, &key, &progress_fields, out, &found));
+    TRY(pipelines__read(context, &key, &pipelines__progress_fields, out, &found));
     return found ? OK : FAIL(catalog->diag, CORRUPT, "the progress of a pipeline is missing");
 }
 
@@ -211,7 +211,7 @@ status pipelines__put(struct pipelines_context *context, const struct pipelines_
     TRY(past__keep_if_changed(context, &key, &past__progress_fields, pipeline, &before, &found));
     if (!found)
         TRY(history_keep(context->catalog, &context->warehouse, &key, NULL));
-    return pipelines__write(context, &key, &progress_fields, pipeline);
+    return pipelines__write(context, &key, &pipelines__progress_fields, pipeline);
 }
 
 status pipelines__delete(struct pipelines_context *context, const struct pipelines_row *pipeline)
@@ -250,7 +250,7 @@ status pipelines__partition(struct pipelines_context *context, const struct pipe
                     "a partition needs the name of its \"topic\" and its number \"partition\"");
     out->partition = (uint32_t)number;
     struct key key = pipelines__partition_key(context, pipeline, out);
-    return pipelines__read(context, &key, &partition_fields, out, out_found);
+    return pipelines__read(context, &key, &pipelines__partition_fields, out, out_found);
 }
 
 status pipelines__begin_at(struct pipelines_context *context, const struct pipelines_row *pipeline,
@@ -271,7 +271,7 @@ status pipelines__put_partition(struct pipelines_context *context,
     TRY(past__keep_if_changed(context, &key, &past__offset_fields, partition, &before, &found));
     if (!found)
         TRY(past__keep(context, &key, &past__offset_fields, partition));
-    return pipelines__write(context, &key, &partition_fields, partition);
+    return pipelines__write(context, &key, &pipelines__partition_fields, partition);
 }
 
 status pipelines_partitions(struct pipelines_context *context, const struct pipelines_row *pipeline,
@@ -279,7 +279,7 @@ status pipelines_partitions(struct pipelines_context *context, const struct pipe
 {
     struct key prefix = pipelines__key(context, pipeline, KEY_PIPELINE_OFFSET);
     void *items = NULL;
-    TRY(pipelines__read_all(context, &prefix, &partition_fields, sizeof(**out),
+    TRY(pipelines__read_all(context, &prefix, &pipelines__partition_fields, sizeof(**out),
                             (size_t)u64_min(pipeline->partition_count, PIPELINE_PARTITIONS_MAX),
                             &items, out_count));
     *out = items;

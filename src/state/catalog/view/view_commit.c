@@ -103,6 +103,36 @@ status view__create(struct catalog_context *context, const struct catalog__place
     return OK;
 }
 
+/* --- a copy --- */
+
+status view__copy(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
+                  const struct json *metadata)
+{
+    struct catalog_response response = {.http = 0};
+    struct view view, old;
+    struct str location;
+    view__init(&view, context->arena, context->diag);
+    view__init(&old, context->arena, context->diag);
+    struct view__edit edit = {.context = context, .place = place, .view = &view};
+    if (id != 0) {
+        TRY(view__load(&old, context->view, place->warehouse.id, id));
+        view.header.next_log = old.header.next_log;
+        view.header.version = old.header.version + 1;
+        TRY(view__read_file(&edit, metadata, old.header.location));
+        edit.moved = false;
+        TRY(view__delete_parts(&edit, id));
+        return commit_version(&edit, id, &response);
+    }
+    /* The folder gets a new uuid, because a dropped copy of this view may still have its own. */
+    TRY(new_uuid(context, &location));
+    TRY(catalog__default_location(context, place, (struct claims_owner){0, CATALOG_OBJECT_VIEW},
+                                  location, &location));
+    TRY(view__read_file(&edit, metadata, location));
+    TRY(catalog__next_id(context, place->warehouse.id, &id));
+    TRY(commit_version(&edit, id, &response));
+    return catalog__name_put(context, place, CATALOG_OBJECT_VIEW, id);
+}
+
 /* --- replace --- */
 
 status view__replace(struct catalog_context *context, const struct catalog__place *place,

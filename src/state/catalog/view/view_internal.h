@@ -168,7 +168,18 @@ status view__build(struct view__edit *edit);
 status view__metadata_is_gzip(const struct view *view, bool *out);
 status view__metadata_folder(const struct view *view, struct str *out);
 
+/* --- view_register.c --- */
+
+/* Fills an empty view from its metadata. A `location` that is not empty replaces the file's. */
+status view__read_file(struct view__edit *edit, const struct json *json, struct str location);
+/* Deletes all rows but the header, before the edit's view replaces them. */
+status view__delete_parts(const struct view__edit *edit, uint64_t id);
+
 /* --- view_commit.c --- */
+
+/* Makes the view `id` equal to the metadata, except for its location. With id 0 it creates one. */
+status view__copy(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
+                  const struct json *metadata);
 
 /* The answer of an operation after which the view exists. */
 status view__answer(const struct catalog__place *place, uint64_t id, struct str metadata_location,

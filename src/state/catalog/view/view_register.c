@@ -112,17 +112,17 @@ static status check_current(const struct view *view)
     return OK;
 }
 
-static status read_file(struct view__edit *edit, const struct json *json)
+status view__read_file(struct view__edit *edit, const struct json *json, struct str location)
 {
     struct view *view = edit->view;
-    struct str location;
     const struct json *properties = json_get(json, "properties");
     if (!json_is(json, JSON_OBJECT))
         return FAIL(view->diag, INVALID, "cannot parse %s: it must be an object", what);
     if (!json_is_null(properties) && !json_is(properties, JSON_OBJECT))
         return FAIL(view->diag, INVALID, "cannot parse %s: properties must be an object", what);
     TRY(read_header(view, json));
-    TRY(json_need_str(json, "location", what, view->diag, &location));
+    if (location.size == 0)
+        TRY(json_need_str(json, "location", what, view->diag, &location));
     TRY(view__edit_location(edit, location));
     TRY(view__edit_properties(edit, properties));
     TRY(read_schemas(view, json));
@@ -152,7 +152,7 @@ status view__register(struct catalog_context *context, const struct catalog__pla
     struct view view;
     view__init(&view, context->arena, context->diag);
     struct view__edit edit = {.context = context, .place = place, .view = &view};
-    TRY(read_file(&edit, json));
+    TRY(view__read_file(&edit, json, STR("")));
     view.header.metadata_location = metadata_location;
     view.header.version = version_of(metadata_location);
     uint64_t id;
@@ -183,12 +183,23 @@ static status delete_part(const struct view__edit *edit, const struct key *prefi
     return result;
 }
 
+status view__delete_parts(const struct view__edit *edit, uint64_t id)
+{
+    static const enum key_part parts[] = {PART_PROPERTIES, PART_SCHEMA, PART_VIEW_VERSION,
+                                          PART_LOG};
+    bool pending = false;
+    TRY(outbox__pending(edit->context, edit->place->warehouse.id, id, &pending));
+    for (size_t i = 0; i < COUNTOF(parts); i++) {
+        struct key prefix = key_part(edit->place->warehouse.id, KEY_VIEW, id, parts[i]);
+        TRY(delete_part(edit, &prefix, pending ? edit->view->header.version : 0));
+    }
+    return OK;
+}
+
 status view__take_file(struct catalog_context *context, const struct catalog__place *place,
                        uint64_t id, struct str metadata_location, const struct json *metadata,
                        struct catalog_response *out)
 {
-    static const enum key_part parts[] = {PART_PROPERTIES, PART_SCHEMA, PART_VIEW_VERSION,
-                                          PART_LOG};
     struct view old, view;
     bool pending = false;
     view__init(&old, context->arena, context->diag);
@@ -197,15 +208,12 @@ status view__take_file(struct catalog_context *context, const struct catalog__pl
     TRY(view__load(&old, context->view, place->warehouse.id, id));
     /* The numbering continues, because log ordinals are never used twice (V2). */
     view.header.next_log = old.header.next_log;
-    TRY(read_file(&edit, metadata));
+    TRY(view__read_file(&edit, metadata, STR("")));
     view.header.metadata_location = metadata_location;
     view.header.version = old.header.version + 1;
     edit.moved = !str_eq(view.header.location, old.header.location);
     TRY(outbox__pending(context, place->warehouse.id, id, &pending));
-    for (size_t i = 0; i < COUNTOF(parts); i++) {
-        struct key prefix = key_part(place->warehouse.id, KEY_VIEW, id, parts[i]);
-        TRY(delete_part(&edit, &prefix, pending ? view.header.version : 0));
-    }
+    TRY(view__delete_parts(&edit, id));
     TRY(view__store(&edit, id, pending ? view.header.version : 0));
     return view__answer(place, id, metadata_location, true, out);
 }

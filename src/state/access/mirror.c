@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * mirror.c - describes and follows the grants of one object (see mirror.h).
+ */
+#include "state/access/mirror.h"
+
+#include "state/access/rows.h"
+#include "state/catalog/history/history.h"
+
+/* A statement without a subject says that a namespace is managed. */
+struct described {
+    struct str subject;
+    struct statement statement;
+};
+#define SAID(name, kind, member) FIELD(struct described, name, FIELD_##kind, member, 0)
+static const struct field described_items[] = {SAID("subject", TEXT, subject),
+                                               SAID("forbids", BOOL, statement.forbids),
+                                               SAID("grant-option", BOOL, statement.has_option),
+                                               SAID("privileges", U32, statement.privileges),
+                                               SAID("from-ms", U64, statement.condition.from_ms),
+                                               SAID("until-ms", U64, statement.condition.until_ms),
+                                               SAID("network", TEXT, statement.condition.network),
+                                               SAID("property", TEXT, statement.condition.property),
+                                               SAID("value", TEXT, statement.condition.value)};
+static const struct fields described_fields = {described_items, COUNTOF(described_items),
+                                               "a statement"};
+
+/* --- describing --- */
+
+struct membership {
+    struct str member, role;
+};
+
+static status add_memberships(struct access_context *access, void *user, struct str subject,
+                              struct str value)
+{
+    struct catalog_context *context = &access->catalog;
+    struct membership pair;
+    struct subject_row row;
+    TRY(access__subject_decode(value, context->diag, &row));
+    for (struct cursor roles = cursor_of(row.roles); cursor_left(&roles) > 0;) {
+        TRY(TEXT_COPY(context->arena, pair.member, subject, context->diag));
+        TRY(TEXT_COPY(context->arena, pair.role, cursor_text(&roles), context->diag));
+        buf_append(user, &pair, sizeof(pair));
+    }
+    return OK;
+}
+
+status access_memberships(struct access_context *access, struct buf *out)
+{
+    struct key prefix = key_access(KEY_ACCESS_SUBJECT);
+    TRY(access__each(access, &prefix, add_memberships, out));
+    return buf_finish(out, "the members of roles", access->catalog.diag);
+}
+
+struct describing {
+    const struct buf *memberships;
+    struct json_writer *w;
+    bool is_above; /* the row is on the server or the tenant, so only its forbids count */
+    bool has_begun;
+};
+
+static void write_one(struct describing *self, struct described one)
+{
+    if (!self->has_begun)
+        jw_put_array(self->w, "grants");
+    self->has_begun = true;
+    fields_write(self->w, &described_fields, &one);
+}
+
+/* Roles may be members of roles. */
+static status write_forbid(struct access_context *access, struct describing *self,
+                           struct described forbid)
+{
+    struct buf reached;
+    buf_init(&reached, access->catalog.arena, SIZE_MAX);
+    buf_append(&reached, &forbid.subject, sizeof(struct str));
+    for (size_t i = 0; i < BUF_COUNT(reached, struct str); i++) {
+        forbid.subject = BUF_ITEMS(reached, struct str)[i];
+        write_one(self, forbid);
+        if (!str_starts(forbid.subject, STR("role:")))
+            continue;
+        for (size_t k = 0; k < BUF_COUNT(*self->memberships, struct membership); k++) {
+            const struct membership *pair = &BUF_ITEMS(*self->memberships, struct membership)[k];
+            bool is_new = str_eq(pair->role, forbid.subject);
+            for (size_t n = 0; is_new && n < BUF_COUNT(reached, struct str); n++)
+                is_new = !str_eq(BUF_ITEMS(reached, struct str)[n], pair->member);
+            if (is_new)
+                buf_append(&reached, &pair->member, sizeof(struct str));
+        }
+    }
+    return buf_finish(&reached, "the members of a role", access->catalog.diag);
+}
+
+static status describe_row(struct access_context *access, void *user, struct str subject,
+                           struct str value)
+{
+    struct describing *self = user;
+    struct described one = {.subject = subject};
+    struct grant_row row;
+    TRY(access__grant_open(value, access->catalog.diag, &row));
+    if (subject.size == 0)
+        write_one(self, one);
+    while (access__grant_next(&row, &one.statement))
+        if (one.statement.forbids)
+            TRY(write_forbid(access, self, one));
+        else if (!self->is_above)
+            write_one(self, one);
+    return OK;
+}
+
+static status describe_above(struct access_context *access,
+                             const struct catalog_warehouse *warehouse, struct describing *self)
+{
+    const struct access_object whole = access_warehouse_of(warehouse);
+    struct key prefix = access__grant_key(ACCESS_THE_SERVER, STR(""));
+    struct access_object tenant;
+    self->is_above = true;
+    TRY(access__each(access, &prefix, describe_row, self));
+    TRY(access__tenant_of(access, &whole, &tenant));
+    if (!tenant.exists)
+        return OK;
+    prefix = access__grant_key(&tenant, STR(""));
+    return access__each(access, &prefix, describe_row, self);
+}
+
+status access_describe(struct access_context *access, const struct catalog_warehouse *warehouse,
+                       uint64_t id, const struct buf *memberships, struct json_writer *w)
+{
+    struct describing self = {memberships, w};
+    struct key key = key_object(warehouse->id, KEY_GRANTS, id);
+    struct str author;
+    bool found = false;
+    TRY(access__each(access, &key, describe_row, &self));
+    if (id == 0)
+        TRY(describe_above(access, warehouse, &self));
+    if (self.has_begun)
+        jw_end(w);
+    key = key_object(warehouse->id, KEY_AUTHOR, id);
+    TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &author, &found));
+    if (found)
+        jw_put_str(w, "author", author);
+    return OK;
+}
+
+/* --- following --- */
+
+static status remove_row(struct access_context *access, void *user, struct str rest,
+                         struct str value)
+{
+    const struct access_object *object = user;
+    struct statement all = {.privileges = UINT32_MAX};
+    struct key key = access__grant_key(object, rest);
+    struct str subject = str_from_pos(key_str(&key), key.size - rest.size);
+    (void)value;
+    TRY(access__grants_remove(access, object, subject, &all)); /* which also removes its links */
+    return access__delete(access, &key);
+}
+
+static status follow_statement(struct access_context *access, const struct access_object *object,
+                               const struct json *json)
+{
+    struct catalog_context *context = &access->catalog;
+    struct described one = {.subject = STR("")};
+    struct buf value;
+    TRY(fields_read(json, &described_fields, false, context->arena, context->diag, &one));
+    if (one.subject.size > SUBJECT_SIZE_MAX || str_find(one.subject, '\0') >= 0)
+        return FAIL(context->diag, INVALID, "the subject of a statement is not valid");
+    if (one.subject.size > 0)
+        return access__grants_add(access, object, one.subject, &one.statement);
+    struct key key = access__grant_key(object, STR(""));
+    buf_init(&value, context->arena, SIZE_MAX);
+    access__grant_write(&value, object, &one.statement, 0);
+    return access__put(access, &key, &value);
+}
+
+status access_follow(struct access_context *access, const struct access_object *object,
+                     const struct json *described)
+{
+    struct catalog_context *context = &access->catalog;
+    struct key key = access__grant_key(object, STR(""));
+    struct access_object borrowed = *object;
+    const struct json *statement = NULL;
+    TRY(access__each(access, &key, remove_row, &borrowed));
+    for (struct json_iter iter = json_iter(json_get(described, "grants"));
+         json_next(&iter, NULL, &statement);)
+        TRY(follow_statement(access, object, statement));
+    if (object->kind != ACCESS_VIEW)
+        return OK;
+    struct str author = json_text(described, "author");
+    key = key_object(object->warehouse->id, KEY_AUTHOR, object->path[object->depth - 1]);
+    TRY(history_keep_row(context, object->warehouse, &key));
+    return author.size > 0 ? kv_put(context->batch, key_str(&key), author, context->diag)
+                           : access__delete(access, &key);
+}

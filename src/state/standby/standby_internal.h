@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * standby_internal.h - what the files of this folder share.
+ */
+#include "state/catalog/rows.h"
+#include "state/standby/standby.h"
+
+static inline uint64_t standby__now(const struct standby_context *context)
+{
+    return hlc_ms(context->catalog->stamp);
+}
+
+static inline struct pipelines_context standby__pipelines(const struct standby_context *context)
+{
+    return (struct pipelines_context){context->catalog, context->jobs, context->warehouse};
+}
+
+/* A JSON value that is being written. It must not be moved. */
+struct standby_text {
+    struct buf buf;
+    struct json_writer w;
+};
+static inline struct json_writer *standby__begin(struct standby_text *text, struct arena *arena)
+{
+    buf_init(&text->buf, arena, SIZE_MAX);
+    json_writer_init(&text->w, &text->buf);
+    return &text->w;
+}
+
+/* --- rows.c --- */
+
+/* The members before `state` change rarely, so they have a row of their own. */
+status standby__put_settings(struct standby_context *context, const struct standby_row *row);
+status standby__put(struct standby_context *context, const struct standby_row *row);
+status standby__delete(struct standby_context *context);
+
+/* --- control.c --- */
+
+/* Keeps the last complete state readable while a round takes several entries. */
+#define STANDBY_LAST_POINT "replica-last-complete"
+/* Creates a point of the state before this entry. One with the same name is replaced. */
+status standby__keep(struct standby_context *context, struct str name, const char *comment);
+status standby__drop_point(struct standby_context *context, struct str name);
+/* Ends the task, makes the warehouse writable, and starts its pipelines. The caller writes the
+ * row. */
+status standby__take_over(struct standby_context *context, struct standby_row *row);
+
+/* --- objects.c --- */
+
+status standby__apply_objects(struct standby_context *context, const struct json *objects,
+                              bool is_full);
