@@ -163,6 +163,10 @@ WORK = {
         graph("Tables with unfilled columns", "short", "{{pipeline}}",
               "max by (pipeline) (tarn_pipeline_unfilled_tables{…})"),
     ],
+    "Standbys": [
+        graph("Lag behind the source", "s", "{{warehouse}}",
+              "max by (warehouse) (tarn_replica_lag_seconds{…})"),
+    ],
 }
 
 DASHBOARDS = {"overview": OVERVIEW, "nodes": NODES, "work": WORK}

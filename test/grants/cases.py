@@ -113,6 +113,11 @@ class Objects:
         return f"{self.w}/pipelines/p"
 
     @cached_property
+    def replica(self) -> str:
+        self.admin.ok("POST", f"{MANAGE}/warehouse/{self.w}/replica", SOURCE)
+        return f"{self.w}/replica"
+
+    @cached_property
     def policy(self) -> str:
         self.admin.ok("POST", f"/polaris/v1/{self.ns}/policies", policy_body("p"))
         return f"{self.ns}/policies/p"
@@ -385,6 +390,22 @@ POINTS = [
          lambda o: o.changed_since_point(to="p", **{"dry-run": True})),
 ]
 
+# No worker runs beside these cases, so nothing connects to the source.
+SOURCE = {"source-uri": "https://source.invalid"}
+REPLICAS = [
+    Case("REPLICA_LIST", f"GET {M}/replicas", "server", ""),
+    Case("REPLICA_SHOW", f"GET {W}/{{replica}}", "warehouse", "own"),
+    Case("REPLICA_CREATE", f"POST {W}/{{w}}/replica", "server", "own", SOURCE),
+    Case("REPLICA_DROP", f"DELETE {W}/{{replica}}", "server", "own"),
+    Case("REPLICA_PROMOTE", f"POST {W}/{{replica}}/promote", "server", "own", {"mode": "cancel"}),
+    Case("REPLICA_FENCE", f"POST {W}/{{w}}/replica/fence", "warehouse", "alter+maintain+audit", {}),
+    Case("REPLICA_LOST", f"POST {W}/{{w}}/replica/lost", "warehouse", "audit", {"since": "1"},
+         "IllegalArgumentException"),
+    Case("REPLICA_CHANGES", f"POST {W}/{{w}}/replica/changes", "warehouse", "maintain+audit", {}),
+    Case("REPLICA_REPORT", f"POST {W}/{{replica}}/report", "server", "maintain",
+         {"task": 1, "fence": 0}, "TaskFencedException"),
+]
+
 JOBS = [
     Case("JOB_LIST", f"GET {M}/jobs", "server", "work"),
     Case("JOB_SHOW", f"GET {M}/jobs/{{job}}", "server", "work"),
@@ -464,4 +485,4 @@ ACCESS = [
     Case("AUDIT_READ", f"GET {M}/audit?after=0&pageSize=1", "server", "audit"),
 ]
 
-ALL = CATALOG + WAREHOUSES + POINTS + JOBS + ACCESS
+ALL = CATALOG + WAREHOUSES + POINTS + REPLICAS + JOBS + ACCESS

@@ -128,6 +128,10 @@ def test_points(lab: Lab) -> str:
     return try_all(lab, cases.POINTS)
 
 
+def test_replicas(lab: Lab) -> str:
+    return try_all(lab, cases.REPLICAS)
+
+
 def test_jobs(lab: Lab) -> str:
     return try_all(lab, cases.JOBS)
 

@@ -224,6 +224,7 @@ static bool is_owned(struct catalog_context *context, const struct maintenance_n
 {
     struct catalog_warehouse warehouse;
     return is_ok(catalog_warehouse_by_id(context, needs->warehouse, &warehouse)) &&
+           warehouse.role == ROLE_WRITABLE &&
            is_ok(owner_check(context, &warehouse, needs->table, "Maintenance"));
 }
 

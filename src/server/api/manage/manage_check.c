@@ -71,6 +71,10 @@ static status check_more(struct manage_call *call)
         return check_private(call, is_private);
     case RULE_PIPELINE_CREATE:
     case RULE_PIPELINE_REPLACE: return check_private(call, manage__pipeline_is_private(call));
+    case RULE_REPLICA_FENCE:
+        TRY(manage__need(call, ACCESS_NAMESPACE, &call->ident, PRIVILEGE_MAINTAIN));
+        return manage__need(call, ACCESS_NAMESPACE, &call->ident, PRIVILEGE_AUDIT);
+    case RULE_REPLICA_REPORT:
     case RULE_PIPELINE_REPORT: return access_need(call->access, ACCESS_THE_SERVER, PRIVILEGE_WORK);
     default: return OK;
     }

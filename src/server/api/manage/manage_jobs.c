@@ -449,7 +449,7 @@ static status refuse_endless(struct jobs_context *context, const struct jobs_tas
     if (!task->is_endless)
         return OK;
     return FAIL(context->diag, COMMIT_FAILED,
-                "the task %" PRIu64 " belongs to a pipeline: pause or resume that instead",
+                "the task %" PRIu64 " belongs to a pipeline or a replica: change that instead",
                 task->id);
 }
 

@@ -18,6 +18,7 @@ security:
   - {"name": "Deletion", "description": "See docs/reference/deletion.md."}
   - {"name": "Tables", "description": "See docs/reference/iceberg.md."}
   - {"name": "Points in time", "description": "See docs/reference/points.md."}
+  - {"name": "Replicas", "description": "See docs/reference/replicas.md."}
   - {"name": "Webhooks", "description": "See docs/guides/webhooks.md."}
   - {"name": "Pipelines", "description": "See docs/reference/pipeline-api.md."}
   - {"name": "Costs", "description": "See docs/reference/costs.md."}
@@ -590,6 +591,120 @@ security:
         content: {"application/json": {"schema": {"$ref": "#/components/schemas/RestoreRequest"}}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Restoration"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/replicas":
+    "get":
+      operationId: "listReplicas"
+      "tags": ["Replicas"]
+      summary: "Lists the warehouses that are standbys, were promoted or are fenced."
+      x-access-rule: "REPLICA_LIST"
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ReplicaList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/replica":
+    "get":
+      operationId: "getReplica"
+      "tags": ["Replicas"]
+      summary: "Shows how far a standby is."
+      x-access-rule: "REPLICA_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Replica"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "createReplica"
+      "tags": ["Replicas"]
+      summary: "Makes the warehouse a standby, or gives a standby new settings."
+      x-access-rule: "REPLICA_CREATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ReplicaRequest"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Replica"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "dropReplica"
+      "tags": ["Replicas"]
+      summary: "Makes a standby or a fenced warehouse an ordinary one."
+      x-access-rule: "REPLICA_DROP"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "force", "in": "query", "schema": {"type": "boolean"}, "description": "True also ends a fence, or a standby that has no complete copy."}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/replica/promote":
+    "post":
+      operationId: "promoteReplica"
+      "tags": ["Replicas"]
+      summary: "Makes a standby writable. A planned promotion has ended when the state is promoted."
+      x-access-rule: "REPLICA_PROMOTE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Promotion"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Replica"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/replica/fence":
+    "post":
+      operationId: "fenceWarehouse"
+      "tags": ["Replicas"]
+      summary: "Makes a source read-only, and pauses its pipelines."
+      x-access-rule: "REPLICA_FENCE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Fencing"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Replica"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/replica/lost":
+    "post":
+      operationId: "listLostChanges"
+      "tags": ["Replicas"]
+      summary: "Lists what a source has committed after the moment of its standby."
+      x-access-rule: "REPLICA_LOST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/LostRequest"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/LostChanges"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/replica/changes":
+    "post":
+      operationId: "listReplicaChanges"
+      "tags": ["Replicas"]
+      summary: "Tells tarn's own workers what has changed. Its form may change between releases."
+      x-access-rule: "REPLICA_CHANGES"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ReplicaCursor"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ReplicaListing"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/replica/report":
+    "post":
+      operationId: "reportReplica"
+      "tags": ["Replicas"]
+      summary: "Takes a round from tarn's own worker. Its form may change between releases."
+      x-access-rule: "REPLICA_REPORT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ReplicaReport"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ReplicaOrders"}}}}
         default: {"$ref": "#/components/responses/Error"}
   "/management/v1/warehouse/{warehouse}/webhooks":
     "get":
@@ -2291,6 +2406,12 @@ components:
         "fence": {"type": "integer", "format": "int64"}
         "lines": {"type": "array", "items": {"anyOf": [{"type": "string"}, {"$ref": "#/components/schemas/LogLine"}]}}
         "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
+    Fencing:
+      "type": "object"
+      description: "The standby for which a source is fenced."
+      additionalProperties: true
+      properties:
+        standby: {"type": "string", "description": "Only a replica's worker sets it."}
     FileExplanation:
       "type": "object"
       description: "What tarn knows about a file."
@@ -2571,6 +2692,46 @@ components:
         "text": {"type": "string"}
         severity: {"type": "string", "description": "It is DEBUG, INFO, WARN or ERROR."}
         time-ms: {"type": "integer", "format": "int64"}
+    LostChange:
+      "type": "object"
+      description: "An object that has changed."
+      additionalProperties: true
+      required: ["type", "namespace", "name", "change"]
+      properties:
+        "type": {"type": "string", "x-extensible-enum": ["namespace", "table", "view"], "description": "Known values are namespace, table, view."}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "name": {"type": "string"}
+        change: {"type": "string", "x-extensible-enum": ["created", "dropped", "renamed", "changed"], "description": "Known values are created, dropped, renamed, changed."}
+        snapshot-count: {"type": "integer", "format": "int64"}
+        snapshots: {"type": "array", "items": {"$ref": "#/components/schemas/LostSnapshot"}}
+    LostChanges:
+      "type": "object"
+      description: "The changes after a moment, with at most 1,000 objects and 1,000 snapshots."
+      additionalProperties: true
+      required: ["since"]
+      properties:
+        "since": {"type": "string"}
+        changes: {"type": "array", "items": {"$ref": "#/components/schemas/LostChange"}}
+        change-count: {"type": "integer", "format": "int64"}
+        unknown: {"type": "string", "description": "It says why the changes could not be listed."}
+        pipelines: {"description": "These are the pipelines that the old source had, with their offsets."}
+    LostRequest:
+      "type": "object"
+      description: "The moment that a promoted standby had reached."
+      additionalProperties: true
+      required: ["since"]
+      properties:
+        "since": {"type": "string"}
+    LostSnapshot:
+      "type": "object"
+      description: "A snapshot that was added to a table."
+      additionalProperties: true
+      required: ["snapshot-id", "timestamp-ms"]
+      properties:
+        snapshot-id: {"type": "string"}
+        timestamp-ms: {"type": "integer", "format": "int64"}
+        operation: {"type": "string"}
+        added-records: {"type": "string"}
     MissingChanges:
       "type": "object"
       description: "The number of changes in one snapshot of the table of rejected messages."
@@ -2937,6 +3098,12 @@ components:
       properties:
         privilege: {"type": "string"}
         "on": {"$ref": "#/components/schemas/AccessObject"}
+    Promotion:
+      "type": "object"
+      description: "How a standby is promoted."
+      additionalProperties: true
+      properties:
+        "mode": {"type": "string", "x-extensible-enum": ["planned", "forced", "cancel"], "description": "The default is planned, which fences the source first. Known values are planned, forced, cancel."}
     Protection:
       "type": "object"
       description: "Whether a drop is refused."
@@ -2979,6 +3146,93 @@ components:
         "text": {"type": "string", "description": "It is one example."}
         "count": {"type": "integer", "format": "int64"}
         "kind": {"type": "integer", "format": "int64", "description": "It is a hash that similar reasons share."}
+    Replica:
+      "type": "object"
+      description: "A standby, or a warehouse that was promoted or is fenced."
+      additionalProperties: true
+      required: ["warehouse", "state", "skipped-tables", "not-covered", "pipelines", "pipelines-without-secrets"]
+      properties:
+        warehouse: {"type": "string"}
+        "state": {"type": "string", "x-extensible-enum": ["loading", "following", "promoting", "promoted", "fenced"], "description": "Known values are loading, following, promoting, promoted, fenced."}
+        source-uri: {"type": "string"}
+        source-warehouse: {"type": "string"}
+        moment: {"type": "string", "description": "The standby equals its source at this moment."}
+        moment-ms: {"type": "integer", "format": "int64"}
+        lag-ms: {"type": "integer", "format": "int64"}
+        lag-limit-seconds: {"type": "integer", "format": "int64"}
+        delete-after-seconds: {"type": "integer", "format": "int64"}
+        "task": {"type": "integer", "format": "int64"}
+        await-files: {"type": "boolean"}
+        changed-ms: {"type": "integer", "format": "int64", "description": "It is the time of the promotion or the fence."}
+        source-fenced: {"type": "boolean", "description": "It is false after a forced promotion."}
+        problem: {"type": "string"}
+        skipped-tables: {"type": "array", "items": {"$ref": "#/components/schemas/SkippedTable"}, "description": "It has at most 100 tables."}
+        not-covered: {"type": "array", "items": {"type": "string"}, "description": "The source has things of these kinds, which no standby gets."}
+        pipelines: {"type": "array", "items": {"type": "string"}, "description": "They run as soon as the warehouse is writable."}
+        pipelines-without-secrets: {"type": "array", "items": {"type": "string"}, "description": "They run at the source, but stay paused after a promotion."}
+        "point": {"type": "string", "description": "This point keeps what the warehouse had before it became a standby."}
+        "lost": {"allOf": [{"$ref": "#/components/schemas/LostChanges"}], "description": "An old source records these changes before it follows its former standby."}
+    ReplicaCursor:
+      "type": "object"
+      description: "Where a listing begins. Without a cursor, it has everything."
+      additionalProperties: true
+      properties:
+        cursor: {}
+    ReplicaList:
+      "type": "object"
+      description: "The replicas of the warehouses that the caller owns."
+      additionalProperties: true
+      required: ["replicas"]
+      properties:
+        replicas: {"type": "array", "items": {"$ref": "#/components/schemas/Replica"}}
+    ReplicaListing:
+      "type": "object"
+      description: "What has changed."
+      additionalProperties: true
+      required: ["head", "objects"]
+      properties:
+        "head": {}
+        objects: {}
+        pipelines: {}
+    ReplicaOrders:
+      "type": "object"
+      description: "What the task of a replica must know."
+      additionalProperties: true
+      required: ["identity", "location", "serial", "loading", "promoting", "promoted"]
+      properties:
+        identity: {"type": "string"}
+        location: {"type": "string"}
+        serial: {"type": "integer", "format": "int64"}
+        loading: {"type": "boolean"}
+        promoting: {"type": "boolean"}
+        promoted: {"type": "boolean"}
+        settings: {}
+    ReplicaReport:
+      "type": "object"
+      description: "A report of a replica's task."
+      additionalProperties: true
+      required: ["task", "fence"]
+      properties:
+        "task": {"type": "integer", "format": "int64"}
+        "fence": {"type": "integer", "format": "int64"}
+        wants-settings: {"type": "boolean"}
+        problem: {"type": "string"}
+        "round": {}
+    ReplicaRequest:
+      "type": "object"
+      description: "The source of a standby."
+      additionalProperties: true
+      required: ["source-uri"]
+      properties:
+        source-uri: {"type": "string"}
+        source-warehouse: {"type": "string", "description": "The default is the name of the standby."}
+        source-token: {"type": "string", "description": "It is encrypted before it is stored."}
+        ca-certificate: {"type": "string", "description": "It is the authority of the source's certificate, as PEM."}
+        await-files: {"type": "boolean", "description": "True waits for data files that the bucket replicates by itself."}
+        bytes-per-second: {"type": "integer", "format": "int64"}
+        delete-after-seconds: {"type": "integer", "format": "int64", "description": "Dropped tables and the files of expired snapshots stay this long. The default is 7 days."}
+        lag-limit-seconds: {"type": "integer", "format": "int64", "description": "A larger lag raises a condition. The default is 300."}
+        overwrite: {"type": "boolean", "description": "True accepts a warehouse that is not empty, or another source than before."}
     Resources:
       "type": "object"
       description: "What a task needs, or what a worker has."
@@ -3124,6 +3378,16 @@ components:
         otherwise: {"type": "string", "description": "This command saves less, and keeps the table."}
         "bytes": {"type": "integer", "format": "int64"}
         saves-a-month: {"type": "number", "format": "double"}
+    SkippedTable:
+      "type": "object"
+      description: "A table of the source that the standby lacks."
+      additionalProperties: true
+      required: ["id", "namespace", "name", "why"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "name": {"type": "string"}
+        "why": {"type": "string"}
     Source:
       "type": "object"
       description: "A file that references other files."

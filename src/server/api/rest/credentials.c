@@ -136,6 +136,11 @@ status call__open_table_place(struct api_call *call, struct table_place *out)
     kv_snapshot_close(own);
     TRY(result);
     place.is_shared |= str_eq(place.location, place.warehouse.location);
+    if (place.warehouse.role != ROLE_WRITABLE) { /* A replica's worker gets its keys elsewhere. */
+        place.profile.read_only = true;
+        call->access.on_table &= privileges_included(PRIVILEGE_READ);
+        call->access.writes_warehouse = false;
+    }
     *out = place;
     return OK;
 }

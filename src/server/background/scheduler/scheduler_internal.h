@@ -102,6 +102,9 @@ void scheduler__forget_metrics(struct scheduler *scheduler);
 status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot *snapshot,
                                 struct arena *arena, struct diag *diag);
 void scheduler__forget_streams(struct scheduler *scheduler);
+/* scheduler_standbys.c: a part of scheduler__watch_streams. */
+status scheduler__watch_standbys(struct scheduler *scheduler, struct catalog_context *catalog,
+                                 const struct catalog_warehouse *warehouses, size_t count);
 /* scheduler_objects.c: the same for the numbers of warehouses, namespaces, tables and views. */
 status scheduler__count_objects(struct scheduler *scheduler, struct kv_snapshot *snapshot,
                                 struct arena *arena, struct diag *diag);

@@ -40,6 +40,7 @@ void scheduler__forget_streams(struct scheduler *scheduler)
     scheduler->streams_ns = 0;
     for (size_t i = 0; i < COUNTOF(gauges); i++)
         metric_forget(scheduler->metrics, gauges[i]);
+    metric_forget(scheduler->metrics, METRIC_REPLICA_LAG);
 }
 
 /* Called for all pipelines to reset their gauges, then to add to them. So pipelines without a label
@@ -200,5 +201,6 @@ status scheduler__watch_streams(struct scheduler *scheduler, struct kv_snapshot 
         set_metrics(scheduler->metrics, &pass.seen[i % pass.count], i < pass.count);
     scheduler->streams_ns = now_ns;
     scheduler->streams_logged_ms = pass.logged_ms;
-    return OK;
+    struct catalog_context catalog = {.view = &snapshot->reader, .arena = arena, .diag = diag};
+    return scheduler__watch_standbys(scheduler, &catalog, warehouses, count);
 }
