@@ -37,6 +37,7 @@ worker_lib = static_library('worker',
   'offload/import_parts.c', 'offload/link.c', 'offload/offloaded.c',
   'run/kinds.c', 'run/log_buffer.c', 'run/program.c', 'run/scratch.c', 'run/task_commit.c',
   'run/task_per_table.c', 'run/task_span.c', 'run/worker.c', 'run/worker_task.c',
+  'standby/replicate.c', 'standby/report.c', 'standby/round.c', 'standby/tables.c',
   'statistics/statistics.c', 'statistics/statistics_columns.c', 'statistics/statistics_earlier.c',
   'statistics/statistics_partitions.c',
   include_directories: src_inc,
@@ -44,10 +45,10 @@ worker_lib = static_library('worker',
                  iceberg_dep,
                  parquet_dep, duckdb_dep, scan_dep, threads_dep,
                  decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep, usage_dep,
-                 gpu_dep, offload_dep])
+                 standby_dep, gpu_dep, offload_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
                  scan_dep, decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep,
   usage_dep,
-                 gpu_dep, offload_dep])
+                 standby_dep, gpu_dep, offload_dep])

@@ -115,3 +115,5 @@ worker_function *worker_function_of(struct str kind);
 worker_function worker_run_offloaded;
 /* ingest/ingest.c: a part of a pipeline; it ends only when it is taken away. */
 status worker_ingest(struct worker_task *task, struct diag *diag);
+/* standby/replicate.c: the same for a replica. */
+status worker_replicate(struct worker_task *task, struct diag *diag);

@@ -167,6 +167,8 @@ static status work(struct worker_task *task, struct diag *diag)
                          program != NULL ? JOBS_READ_BY_PROGRAM : JOBS_READ_BY_TARN, diag));
     if (str_is(task->kind, "ingest") && program == NULL)
         return worker_ingest(task, diag);
+    if (str_is(task->kind, "replicate") && program == NULL)
+        return worker_replicate(task, diag);
     const struct jobs_kind *kind = jobs_kind_find(task->kind);
     if (kind != NULL && kind->is_offloaded)
         return worker_run_offloaded(task, diag);
