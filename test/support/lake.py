@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from typing import Any, Self
 
 import files
-import minio
 import requests
 import runner
 import traffic
@@ -101,8 +100,8 @@ class Lake:
         replaces fields of its S3 profile."""
         if self.world.is_production:
             profile = files.write(f"{self.world.folder}/profile.json",
-                                  json.dumps(minio.server().profile() | storage))
-            self.admin.tarn("warehouse", "create", name, f"{minio.server().new_bucket()}/{name}",
+                                  json.dumps(self.world.store.profile() | storage))
+            self.admin.tarn("warehouse", "create", name, f"{self.world.store.new_bucket()}/{name}",
                             "--storage", profile, *flags)
             self.admin.tarn("grant", ",".join(ON_WAREHOUSE), "on", "warehouse", name, "to", USER)
         else:
@@ -197,7 +196,7 @@ class Lake:
         from pyiceberg.io import load_file_io
         table = self.table(name)
         if self.world.is_production:
-            table.io = load_file_io(minio.server().iceberg_properties())
+            table.io = load_file_io(self.world.store.iceberg_properties())
         return table
 
     def folder(self, name: str) -> str:

@@ -138,10 +138,11 @@ class World:
     def __init__(self, *flags: str, is_production: bool = PRODUCTION, root: str | None = None,
                  has_hive: bool = False, environment: dict[str, str] | None = None,
                  folder: str | None = None, is_cluster: bool = False,
-                 for_admin: bool = False) -> None:
+                 for_admin: bool = False, store: minio.Server | None = None) -> None:
+        self._store = store
         self.is_production, self.flags = is_production, list(flags)
         self.folder = os.path.realpath(folder or runner.scratch("tarn-world-"))
-        self.root = root or f"{minio.server().new_bucket() if is_production else self.folder}/lake"
+        self.root = root or f"{self.store.new_bucket() if is_production else self.folder}/lake"
         self.binary, self.admin_token, self.token, self.worker_token = TARN, "", "", ""
         self.workers: list[Worker] = []
         self.balancer: Balancer | None = None
@@ -154,7 +155,7 @@ class World:
         self.hive_ports = hive_ports = free_ports(len(self.nodes)) if has_hive else []
         for node, port in zip(self.nodes, hive_ports):
             node.command += ["--hive", f"127.0.0.1:{port}"] + ["--hive.user", USER] * is_production
-        keys = {**minio.server().environment(),
+        keys = {**self.store.environment(),
                 "OPENSSL_CONF": f"{secrets()}/openssl.cnf"} if is_production else {}
         for node in self.nodes:
             node.command += ["--warehouse", f"lake={self.root}"]
@@ -192,7 +193,7 @@ class World:
         told = self.variables(self.admin_token) | {"TARN_URI": first.uri}
         subprocess.run([TARN, "warehouse", "update", "lake", "--storage", "-"], check=True,
                        env=os.environ | told, stdout=subprocess.DEVNULL,
-                       input=json.dumps(minio.server().profile()).encode())
+                       input=json.dumps(self.store.profile()).encode())
         manage("access/changes", {"changes": [
             {"action": "grant", "subject": subject, "privileges": privileges, "on": on}
             for subject, privileges, on in (
@@ -211,6 +212,10 @@ class World:
             self.own_worker = self._worker("worker", ("--queue", "tables", "--queue", "streams"))
 
     # --- addresses ---
+
+    @property
+    def store(self) -> minio.Server:
+        return self._store or minio.server()
 
     @property
     def uri(self) -> str:
@@ -320,7 +325,7 @@ class World:
     def _worker(self, name: str, flags: Iterable[object], uri: str | None = None,
                 has_keys: bool = False) -> Worker:
         told = self.variables(self.worker_token)
-        told |= minio.server().environment() if has_keys and self.is_production else {}
+        told |= self.store.environment() if has_keys and self.is_production else {}
         return Worker(uri or self.own_uri, self.folder, name, flags, told, self.binary)
 
     def worker(self, *flags: object, uri: str | None = None, has_keys: bool = False) -> Worker:

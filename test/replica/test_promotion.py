@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Planned and forced promotions, and the way back."""
+
+import json
+import threading
+
+import runner
+from both import rows
+from broker import Broker
+from lake import refused
+from regions import fresh, link_to, only_with_all
+from waiting import until
+
+
+def test_a_planned_switch_loses_nothing_and_the_way_back_copies_no_file_again():
+    source, standby = fresh()
+    table, acknowledged, refusals = source.create("t", {}), [], []
+    source.create("idle", {}).append(rows(7))
+
+    def write():
+        try:
+            while True:
+                table.append(rows(len(acknowledged)))
+                acknowledged.append(len(acknowledged))
+        except Exception as refusal:
+            refusals.append(refusal)
+    standby.follow(source)
+    standby.catch_up()
+    (writer := threading.Thread(target=write)).start()
+    until(lambda: len(acknowledged) > 3, "some commits")
+    assert "no commit was lost" in standby.replica("promote", "--yes")
+    writer.join()
+    assert "a standby has taken its place" in str(refusals[0])
+    assert standby.ids("t") == source.ids("t") == acknowledged
+    standby.table("t").append(rows(-1))
+
+    before = source.objects(".parquet")
+    source.follow(standby, "--overwrite", "--yes")
+    source.must_equal(standby)
+    assert len(source.objects(".parquet").items() - before.items()) == 1
+    assert source.shown()["lost"]["changes"] == []
+    source.replica("promote", "--yes")
+    source.table("t").append(rows(-2))
+    assert source.ids("t") == [-2, -1, *acknowledged] and source.ids("idle") == [7]
+    with refused("a standby has taken its place"):
+        standby.set("t", {"a": "b"})
+
+
+def test_after_a_disaster_the_lost_commits_are_listed_and_kept():
+    source, standby = fresh()
+    source.create("t", {}).append(rows(1))
+    link = link_to(source)
+    standby.follow(source, link=link)
+    standby.catch_up()
+    link.cut()
+    source.table("t").append(rows(2, 3))
+    source.create("late", {}).append(rows(4))
+    lost = [str(source.table(name).current_snapshot().snapshot_id) for name in ("late", "t")]
+    assert "keeps trying" in standby.replica("promote", "--yes", "--timeout", "1s", code=1)
+    said = standby.replica("promote", "--force", "--yes")
+    assert "was not fenced" in said
+    standby.table("t").append(rows(5))
+
+    source.replica("fence", "--yes")
+    listed = json.loads(source.replica("lost", "--since", standby.shown()["moment"], "-o", "json"))
+    assert [each["snapshot-id"] for change in listed["changes"]
+            for each in change["snapshots"]] == lost
+    source.follow(standby, "--overwrite", "--yes")
+    source.catch_up()
+    assert source.ids("t") == [1, 5] and not source.catalog.table_exists("ns.late")
+    assert all(each in source.replica("lost") for each in lost)
+    earlier = source.at(source.shown()["point"])
+    assert earlier.ids("t") == [1, 2, 3] and earlier.ids("late") == [4]
+
+
+def stream(*flags):
+    only_with_all()
+    source, standby = fresh()
+    broker, link, sent, ends = Broker(runner.scratch("tarn-kafka-")), link_to(source, 0.08), [], []
+
+    def produce():
+        while not ends:
+            numbers = range(len(sent), len(sent) + 20)
+            broker.produce(topic, [{"value": json.dumps({"id": each})} for each in numbers])
+            sent.extend(numbers)
+            threading.Event().wait(0.05)
+    broker.start()
+    try:
+        topic = broker.create_topic("events", 3)
+        source.create("t", {})
+        source.manage("POST", "pipelines", {
+            "name": "feed", "brokers": broker.address, "topics": [topic], "namespace": ["ns"],
+            "table": "t", "freshness-ms": 1000})
+        (producer := threading.Thread(target=produce)).start()
+        standby.follow(source, link=link)
+        standby.catch_up()
+        until(lambda: len(standby.ids("t")) > 100, "messages reach the standby", 60)
+        if flags:
+            link.cut()
+            until(lambda: len(source.ids("t")) > len(standby.ids("t")), "the source is ahead")
+        standby.replica("promote", "--yes", *flags)
+        count = len(sent)
+        until(lambda: len(standby.ids("t")) > count, "the pipeline continues", 60)
+        ends.append(True)
+        producer.join()
+        until(lambda: len(standby.ids("t")) >= len(sent), "all messages are stored", 60)
+        assert standby.ids("t") == sent
+        source.replica("fence", "--yes")
+        assert source.manage("GET", "pipelines/feed")["state"] == "paused"
+        standby.manage("DELETE", "pipelines/feed")
+    finally:
+        ends.append(True)
+        broker.kill()
+
+
+def test_a_planned_promotion_in_a_stream_stores_each_message_once():
+    stream()
+
+
+def test_a_forced_promotion_in_a_stream_stores_each_message_once():
+    stream("--force")
