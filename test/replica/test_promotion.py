@@ -5,7 +5,7 @@ import json
 import threading
 
 import runner
-from both import rows
+from both import ids, rows
 from broker import Broker
 from lake import refused
 from regions import fresh, link_to, only_with_all
@@ -44,6 +44,25 @@ def test_a_planned_switch_loses_nothing_and_the_way_back_copies_no_file_again():
     assert source.ids("t") == [-2, -1, *acknowledged] and source.ids("idle") == [7]
     with refused("a standby has taken its place"):
         standby.set("t", {"a": "b"})
+
+
+def test_deleted_rows_stay_deleted_on_the_way_there_and_back():
+    source, standby = fresh()
+    source.create("t", {}).append(rows(1, 2, 3, 4))
+    source.sql("DELETE FROM lake.ns.t WHERE id = 1")
+    standby.follow(source)
+    standby.catch_up()
+    standby.replica("promote", "--yes")
+    standby.sql("DELETE FROM lake.ns.t WHERE id = 2")
+    source.follow(standby, "--overwrite", "--yes")
+    source.must_equal(standby)
+    standby.sql("DELETE FROM lake.ns.t WHERE id = 3")
+    source.catch_up()
+    for key in standby.objects():
+        standby.world.store.client.delete_object(Bucket=standby.bucket, Key=key)
+    assert ids(source.sql("SELECT * FROM lake.ns.t")) == [4]
+    assert [source.ids("t", each.snapshot_id) for each in source.table("t").snapshots()] == [
+        [1, 2, 3, 4], [2, 3, 4], [3, 4], [4]]
 
 
 def test_after_a_disaster_the_lost_commits_are_listed_and_kept():

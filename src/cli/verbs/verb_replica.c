@@ -169,7 +169,8 @@ static int put_limits(struct cli *cli, struct json_writer *w)
 static status put_secrets(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
     const char *file = args_get(cli->args, "source-ca-cert"), *token = NULL, *ca = NULL;
-    TRY(bearer_read(cli->arena, args_get(cli->args, "source-token"), diag, &token));
+    if (args_has(cli->args, "source-token"))
+        TRY(bearer_read(cli->arena, args_get(cli->args, "source-token"), diag, &token));
     if (file != NULL)
         TRY(bearer_secret(cli->arena, arena_printf(cli->arena, "@%s", file).data, diag, &ca));
     jw_put_nonempty(w, "source-token", str_from(token));
