@@ -4,8 +4,9 @@
 import json
 import threading
 
+import deltalake
 import runner
-from both import ids, rows
+from both import ids, query, rows
 from broker import Broker
 from lake import refused
 from regions import fresh, link_to, only_with_all
@@ -90,6 +91,31 @@ def test_after_a_disaster_the_lost_commits_are_listed_and_kept():
     assert all(each in source.replica("lost") for each in lost)
     earlier = source.at(source.shown()["point"])
     assert earlier.ids("t") == [1, 2, 3] and earlier.ids("late") == [4]
+
+
+def test_a_delta_log_follows_and_loses_the_same_commits():
+    def as_delta(region):
+        return ids(query(deltalake.DeltaTable(
+            region.table("t").location(), storage_options=region.world.store.environment())))
+    source, standby = fresh()
+    source.create("t").append(rows(1))
+    link = link_to(source)
+    standby.follow(source, link=link)
+    standby.catch_up()
+    source.table("t").append(rows(2))
+    standby.catch_up()
+    until(lambda: as_delta(standby) == [1, 2], "the standby's log has the commit", 10)
+    link.cut()
+    source.table("t").append(rows(3))
+    source.table("t").append(rows(4))
+    standby.replica("promote", "--force", "--yes")
+    standby.table("t").append(rows(5))
+    assert as_delta(standby) == [1, 2, 5]
+    source.follow(standby, "--overwrite", "--yes")
+    source.catch_up()
+    source.replica("promote", "--yes")
+    source.table("t").append(rows(6))
+    assert as_delta(source) == source.ids("t") == [1, 2, 5, 6]
 
 
 def stream(*flags):
