@@ -3,11 +3,13 @@
 
 import time
 
+import files
 from both import rows
 from lake import refused
 from pyiceberg.types import StringType
-from regions import fresh, link_to
+from regions import fresh, link_to, only_with_all
 from waiting import until
+from world import Worker
 
 POLICIES = "/polaris/v1/{}/namespaces/ns/policies"
 
@@ -204,6 +206,26 @@ def test_it_waits_for_a_bucket_that_replicates_by_itself():
     standby.must_equal(source)
     assert standby.ids("t") == [1] and len(standby.objects(".parquet")) == 1
     until(lambda: "replica-" not in source.admin.tarn("point", "list"), "the point is dropped")
+
+
+def test_files_outside_a_table_are_copied_only_on_request():
+    only_with_all()
+    source, standby = fresh()
+    source.create("t", {})
+    source.with_keys("t").add_files([files.write_parquet(f"{source.root}/raw/a.parquet", rows(1))])
+    standby.follow(source)
+    standby.until_problem("could not copy the table ns.t")
+    standby.world.own_worker.kill()
+    keyed = Worker(standby.world.own_uri, standby.world.folder, "keyed", ["--queue", "streams"],
+                   standby.world.variables(standby.world.worker_token)
+                   | source.world.store.environment())
+    try:
+        standby.follow(source, "--outside-files")
+        standby.catch_up()
+        assert standby.ids("t") == [1]
+    finally:
+        keyed.stop()
+        standby.world.own_worker.launch()
 
 
 def test_a_round_that_needs_several_entries_shows_no_mixture():

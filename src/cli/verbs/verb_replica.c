@@ -192,6 +192,7 @@ int cli_replica_create(struct cli *cli)
     jw_put_cstr(&w, "source-uri", cli->args->words[1]);
     jw_put_nonempty(&w, "source-warehouse", str_from(args_get(cli->args, "source-warehouse")));
     jw_put_bool(&w, "await-files", args_has(cli->args, "await-files"));
+    jw_put_bool(&w, "outside-files", args_has(cli->args, "outside-files"));
     jw_put_bool(&w, "overwrite", overwrites);
     status read = put_secrets(cli, &w, &diag);
     int exit_code = is_ok(read) ? put_limits(cli, &w) : print_status(cli, read, &diag, NULL);

@@ -14,6 +14,7 @@ static const struct field settings_items[] = {
     ROW("ca", TEXT, settings.ca),
     ROW("token", TEXT, settings.token),
     ROW("awaits-files", BOOL, settings.awaits_files),
+    ROW("outside-files", BOOL, settings.takes_outside),
     ROW("bytes-per-second", U64, settings.bytes_per_second),
     ROW("lag-limit-ms", U64, settings.lag_limit_ms),
     ROW("created-ms", U64, created_ms),

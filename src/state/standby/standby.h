@@ -33,11 +33,11 @@ enum standby_state {
 
 /* What a person says about a replica. */
 struct standby_settings {
-    struct str uri, warehouse; /* of the source */
-    struct str ca;             /* PEM; empty: the system's authorities */
-    struct str token;          /* sealed; empty: none */
-    bool awaits_files;
-    uint64_t bytes_per_second; /* 0: no limit */
+    struct str uri, warehouse;        /* of the source */
+    struct str ca;                    /* PEM; empty: the system's authorities */
+    struct str token;                 /* sealed; empty: none */
+    bool awaits_files, takes_outside; /* as in struct copy_options */
+    uint64_t bytes_per_second;        /* 0: no limit */
     uint64_t lag_limit_ms;
 };
 

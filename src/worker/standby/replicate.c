@@ -41,6 +41,7 @@ static status begin(struct replicate *self, struct diag *diag)
     self->location = json_text(answer, "location");
     self->source_warehouse = json_text(settings, "source-warehouse");
     self->options.awaits_files = json_bool_or(settings, "await-files", false);
+    self->options.takes_outside = json_bool_or(settings, "outside-files", false);
     self->options.bytes_per_second = json_u64_or(settings, "bytes-per-second", 0);
     return connect_source(self, settings, diag);
 }

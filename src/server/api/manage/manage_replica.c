@@ -113,6 +113,7 @@ static const struct field creation_items[] = {
     ASKED("source-token", TEXT, settings.token),
     ASKED("ca-certificate", TEXT, settings.ca),
     ASKED("await-files", BOOL, settings.awaits_files),
+    ASKED("outside-files", BOOL, settings.takes_outside),
     ASKED("bytes-per-second", U64, settings.bytes_per_second),
     ASKED("delete-after-seconds", U64, delay_s),
     ASKED("lag-limit-seconds", U64, lag_limit_s),
@@ -262,6 +263,7 @@ static status write_settings(struct manage_call *call, struct replica_call *self
     jw_put_nonempty(&self->w, "source-token", token);
     jw_put_nonempty(&self->w, "ca-certificate", settings->ca);
     jw_put_bool(&self->w, "await-files", settings->awaits_files);
+    jw_put_bool(&self->w, "outside-files", settings->takes_outside);
     jw_put_u64(&self->w, "bytes-per-second", settings->bytes_per_second);
     jw_end(&self->w);
     return OK;

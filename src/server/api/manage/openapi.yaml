@@ -3229,6 +3229,7 @@ components:
         source-token: {"type": "string", "description": "It is encrypted before it is stored."}
         ca-certificate: {"type": "string", "description": "It is the authority of the source's certificate, as PEM."}
         await-files: {"type": "boolean", "description": "True waits for data files that the bucket replicates by itself."}
+        outside-files: {"type": "boolean", "description": "True also copies files outside a table's own folders, although the source has access control."}
         bytes-per-second: {"type": "integer", "format": "int64"}
         delete-after-seconds: {"type": "integer", "format": "int64", "description": "Dropped tables and the files of expired snapshots stay this long. The default is 7 days."}
         lag-limit-seconds: {"type": "integer", "format": "int64", "description": "A larger lag raises a condition. The default is 300."}
