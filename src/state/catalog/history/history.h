@@ -45,6 +45,9 @@ uint64_t history_earliest_ms(const struct catalog_warehouse *warehouse, uint64_t
 /* Writes a row, so that the log gets an entry. No moment before that entry is open any more. */
 status history_settle(struct catalog_context *context, uint32_t warehouse);
 
+/* gaps.c: from this entry on no time can be read, or times can be read again. */
+status history_mark_gap(struct catalog_context *context, uint32_t warehouse, bool begins);
+
 /* --- reading (past_reader.c, moves.c) --- */
 
 /*

@@ -115,3 +115,9 @@ status points__spare_files(struct table_edit *edit, struct str *files, size_t *c
 /* Before a drop that does not ask the catalog to purge. DENIED: see `allows_engine_drops`. */
 status points__check_drop(struct catalog_context *context, const struct catalog__place *place,
                           uint64_t table);
+
+/* --- gaps.c --- */
+
+/* HISTORY_GONE: the warehouse was a loading standby after the entry with this stamp. */
+status history__refuse_gap(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse, hlc_stamp stamp);

@@ -123,6 +123,7 @@ static status find_time(struct catalog_context *context, const struct catalog_wa
                     "%.*s is in the future: the cluster's time is %.23sZ. Check the time's zone",
                     STR_ARG(text), limit);
     }
+    TRY(history__refuse_gap(context, warehouse, stamp));
     *out = (struct history_moment){.stamp = stamp, .is_open = stamp.value > context->stamp.value};
     if (stamp.value != history__end_of(ms).value)
         return history_moment_text(context, stamp, &out->pinned);

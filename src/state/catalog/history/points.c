@@ -94,6 +94,7 @@ status point_create(struct catalog_context *context, const struct catalog_wareho
     TRY(history__need(context, warehouse));
     TRY(check_room(context, warehouse, point.name));
     TRY(choose_moment(context, warehouse, request->at, &point));
+    TRY(history__refuse_gap(context, warehouse, point.stamp));
     TRY(point__put(context, warehouse->id, &point));
     *out = point;
     return OK;

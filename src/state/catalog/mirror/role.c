@@ -6,6 +6,7 @@
  * for an API or a task that is added later. Those rows have only the warehouse's id, so the row
  * z "role" repeats the role of the warehouse's own row, as one digit.
  */
+#include "state/catalog/history/history.h"
 #include "state/catalog/mirror/mirror.h"
 #include "state/catalog/warehouse/warehouse.h"
 #include "state/kv/cluster_version.h"
@@ -16,6 +17,8 @@ status mirror_set_role(struct catalog_context *context, struct catalog_warehouse
     struct key key = key_counter(warehouse->id, STR("role"));
     const char digit = (char)('0' + role);
     TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_4_6, "a replica", context->diag));
+    if ((role == ROLE_LOADING) != (warehouse->role == ROLE_LOADING))
+        TRY(history_mark_gap(context, warehouse->id, role == ROLE_LOADING));
     warehouse->role = role;
     TRY(warehouse__write(context, warehouse));
     return role == ROLE_WRITABLE
