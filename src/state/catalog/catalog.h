@@ -169,6 +169,7 @@ struct catalog_commit {
     struct catalog_ident ident;
     uint64_t object_id;
     bool needs_checkpoint; /* of its Delta log */
+    bool replaces_log;     /* It is a copy whose Delta log is deleted and written anew. */
 };
 
 struct catalog_response {

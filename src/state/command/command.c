@@ -188,23 +188,47 @@ static void tell_all_jobs(const struct command *command, struct command_context 
         tell_jobs(&command->commits[i], jobs);
 }
 
+static status name_delta_task(struct jobs_context *jobs, const char *kind,
+                              const struct catalog_commit *table, struct str *out)
+{
+    TRY(TEXT_PRINTF(jobs->arena, *out, jobs->diag, "%s:%016" PRIx64, kind,
+                    command_table_hash(table->warehouse, &table->ident)));
+    return jobs_name_reserve(jobs, out);
+}
+
+/* A tidying that has read the old log could write its checkpoint into the new one. */
+static status wait_for_tidying(const struct command *command, struct jobs_context *jobs)
+{
+    for (size_t i = 0; i < command->commit_count; i++) {
+        struct jobs_task task = {.id = 0};
+        struct str name;
+        if (!command->commits[i].replaces_log)
+            continue;
+        TRY(name_delta_task(jobs, CATALOG_DELTA_TIDY, &command->commits[i], &name));
+        TRY(jobs_get_named(jobs, name, &task));
+        if (task.id != 0)
+            return FAIL(jobs->diag, HELD,
+                        "The copy's Delta log must be replaced, but the task %" PRIu64
+                        " is tidying "
+                        "it. Try again when that task has ended",
+                        task.id);
+    }
+    return OK;
+}
+
 status command_submit_delta(struct jobs_context *jobs, const char *kind,
                             const struct catalog_commit *table, uint64_t delay_ms,
                             struct jobs_task *out)
 {
-    struct jobs_work work = {.kind = str_from(kind),
-                             .queue = STR("catalog"),
-                             .band = JOBS_MAINTENANCE,
-                             .unique =
-                                 arena_printf(jobs->arena, "%s:%016" PRIx64, kind,
-                                              command_table_hash(table->warehouse, &table->ident))};
+    struct jobs_work work = {
+        .kind = str_from(kind), .queue = STR("catalog"), .band = JOBS_MAINTENANCE};
     struct buf input;
 
     buf_init(&input, jobs->arena, JOBS_INPUT_MAX);
     command_write_table(&input, table->warehouse, &table->ident);
     TRY(buf_finish(&input, "the input of a task", jobs->diag));
     work.input = buf_view(&input);
-    TRY(jobs_name_reserve(jobs, &work.unique));
+    TRY(name_delta_task(jobs, kind, table, &work.unique));
     return jobs_submit(jobs, &work, delay_ms, out);
 }
 
@@ -280,6 +304,8 @@ status command_evaluate(struct command *command, const struct command_entry *ent
     owned__guard(command, &context);
     if (is_ok(result))
         result = apply(command, &context);
+    if (is_ok(result))
+        result = wait_for_tidying(command, &context.jobs);
     if (is_ok(result) && !command->is_replay)
         result = keep_fence(&command->fence, &context.jobs);
     if (is_ok(result) && !command->is_replay && command->fence.task != 0)

@@ -228,7 +228,8 @@ static status apply(struct table_edit *edit, const struct catalog_copy *copy,
                                  out);
 }
 
-static status record(struct table_edit *edit, struct catalog_response *out)
+static status record(struct table_edit *edit, const struct json *delta,
+                     struct catalog_response *out)
 {
     struct catalog_context *context = edit->context;
     const struct catalog__place *place = edit->place;
@@ -237,6 +238,7 @@ static status record(struct table_edit *edit, struct catalog_response *out)
     TRY(ALLOCATE(context->arena, commit, 1, context->diag));
     *commit =
         (struct catalog_commit){request.warehouse, request.ident, edit->id, out->needs_checkpoint};
+    commit->replaces_log = json_bool_or(json_get(delta, "staged"), "replaces", false);
     out->commits = commit;
     out->commit_count = 1;
     if (edit->creating)
@@ -276,5 +278,5 @@ status catalog_copy_commit(struct catalog_context *context,
         TRY(open_new(&edit, &own, &place, copy->commit));
     }
     TRY(apply(&edit, copy, out));
-    return edit.changed ? record(&edit, out) : OK;
+    return edit.changed ? record(&edit, json_get(copy->commit, "delta"), out) : OK;
 }
