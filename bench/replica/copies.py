@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What both parts of the benchmark need: a lake, a copy, and the form of a result."""
+"""What the parts of the benchmark need: a lake, a copy, and the form of a result."""
 
 import contextlib
 import json

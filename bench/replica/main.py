@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A table's copy against rclone, the rewrite of its metadata against Spark, and a second run.
+"""A table's copy against rclone, the rewrite of its metadata against Spark, and a standby's lag.
 
 bench/README.md has the method. Standard output is one JSON object for each line.
 """
@@ -13,21 +13,24 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / each) for each in ("test/support", "test/scale", "bench/compact")]
+sys.path += [str(ROOT / each) for each in ("test/support", "test/scale", "bench/compact",
+                                            "test/delta", "test/replica", "demo")]
 
+import lag  # noqa: E402
 import rewriting  # noqa: E402
 import throughput  # noqa: E402
 
 
 def main() -> None:
     """Measures; each part prints the figures of its goals last."""
-    parts = {"copy": throughput.measure, "rewrite": rewriting.measure}
+    parts = {"copy": throughput.measure, "rewrite": rewriting.measure, "lag": lag.measure}
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--only", choices=parts)
     parser.add_argument("--mib", type=int, default=2048,
                         help="of the large files together; the small ones have a quarter")
     parser.add_argument("--rounds", type=int, default=3, help="copies by each program")
     parser.add_argument("--files", type=int, default=1_000_000, help="of the rewritten table")
+    parser.add_argument("--seconds", type=int, default=60, help="of commits beside a standby")
     parser.add_argument("--data", default="/dev/shm", help="where all servers keep their files")
     parser.add_argument("--json", action="store_true", help="the only form there is")
     options = parser.parse_args()
