@@ -178,12 +178,13 @@ static void print_result(struct copying *self, const struct item *item, const st
     double requests = 0, storage = 0;
     struct buf text;
     buf_init(&text, cli->arena, SIZE_MAX);
-    buf_printf(&text, "%s %.*s: %s snapshot%s, %s data file%s, %s",
-               verbs[self->is_move][cli->dry_run], STR_ARG(text_of(cli, &item->name)),
+    buf_printf(&text, "%s %.*s%s %s snapshot%s, %s file%s, %s", verbs[self->is_move][cli->dry_run],
+               STR_ARG(text_of(cli, &item->name)), self->is_move ? " after copying" : ":",
                words_of_count(snapshots).text, plural(snapshots), words_of_count(files).text,
                plural(files), words_of_bytes(json_i64_or(result, "bytes", 0)).text);
     if (found > 0)
-        buf_printf(&text, "; the target already had %s more", words_of_count(found).text);
+        buf_printf(&text, "; %s file%s already there", words_of_count(found).text,
+                   found == 1 ? " was" : "s were");
     if (self->is_move && !cli->dry_run)
         buf_printf(&text, "; commits waited %" PRIu64 " ms", json_u64_or(result, "held-ms", 0));
     if (json_as_double(json_get(result, "requests-cost"), &requests) &&

@@ -74,7 +74,13 @@ static status ask(struct remote *remote, struct str path, struct str body, struc
 {
     for (int tries = 1;; tries++) {
         const struct timespec pause = {0, 100000000};
+        *out = (struct remote_reply){.http = 0};
         status result = remote_manage(remote, "POST", path, body, arena, diag, out);
+        if (!is_ok(result) && out->http == 400) { /* The server's own words say what to do. */
+            diag_reset(diag);
+            return FAIL(diag, ILLEGAL_ARGUMENT, "%.*s",
+                        STR_ARG(json_text(json_get(out->json, "error"), "message")));
+        }
         if (result.code != STATUS_COMMIT_FAILED || tries == TRIES_MAX)
             return result;
         diag_reset(diag);

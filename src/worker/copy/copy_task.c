@@ -13,6 +13,7 @@
  * T4  A move gives up the source, so it does not take the files of an earlier copy on trust.
  */
 #include "base/property.h"
+#include "base/words.h"
 #include "state/access/copying.h"
 #include "worker/copy/copy_internal.h"
 
@@ -171,8 +172,11 @@ static status catch_up(struct job *job, struct diag *diag)
         uint64_t began_ms = now_ms(job);
         TRY(load_source(job, diag));
         TRY(copy_version(job, diag));
-        if (now_ms(job) - began_ms < SHORT_ROUND_MS)
+        uint64_t took_ms = now_ms(job) - began_ms;
+        if (took_ms < SHORT_ROUND_MS)
             break;
+        worker_task_log(job->task, LOG_INFO, "a round of catching up with the writers took %s",
+                        words_of_duration((int64_t)took_ms).text);
     }
     return OK;
 }

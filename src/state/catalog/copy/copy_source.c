@@ -90,8 +90,9 @@ status copy__check_mark(struct table_edit *edit, struct str source_uuid)
                 "The table %.*s already exists in the warehouse %.*s, and %s. Choose another name, "
                 "or drop that table first",
                 STR_ARG(str_cut(edit->place->dotted, 200)), STR_ARG(edit->place->warehouse.name),
-                edit->base.is_copy ? "it is a copy of another table"
-                                   : "it is not a copy or was changed after it was copied");
+                edit->base.is_copy
+                    ? "it is a copy of another table, or of this one before it was moved"
+                    : "it is not a copy or was changed after it was copied");
 }
 
 status catalog_copy_check_name(struct catalog_context *context,
