@@ -277,12 +277,19 @@ static status copy_snapshots(struct walk *walk)
 static status copy_statistics(struct table_copy *self, const struct json *present,
                               const struct json *wanted, struct diag *diag)
 {
-    const struct json *file = NULL;
+    static const char *const path_member[] = {"statistics-path", NULL};
+    const struct json *file = NULL, *other = NULL;
     for (struct json_iter iter = json_iter(present); json_next(&iter, NULL, &file);) {
         struct copy_known *known = NULL;
         TRY(copy__note(self, json_text(file, "statistics-path"), diag, &known));
-        if (known != NULL)
-            known->is_complete = true;
+        if (known == NULL)
+            continue;
+        known->is_complete = true;
+        known->bytes = json_u64_or(file, "file-size-in-bytes", 0);
+        /* A name without a uuid is compared again, unless the source still describes that file. */
+        for (struct json_iter others = json_iter(wanted); json_next(&others, NULL, &other);)
+            if (json_equal_but(file, other, path_member))
+                known->pass = self->state->pass;
     }
     for (struct json_iter iter = json_iter(wanted); json_next(&iter, NULL, &file);)
         if (copy__keeps_statistics(self, file))
