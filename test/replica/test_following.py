@@ -80,6 +80,31 @@ def test_every_kind_of_change_arrives():
     assert len(standby.objects(".parquet").items() - before.items()) == 1, "a rename copies nothing"
 
 
+def test_a_restore_statistics_and_protection_arrive():
+    def is_protected(lake):
+        return lake.manage("GET", "namespaces/ns/tables/a/protection")["protected"]
+    only_with_all()
+    source, standby = fresh()
+    for name in "ab":
+        source.create(name, {}).append(rows(1))
+    create_view(source, "v")
+    source.manage("POST", "points", {"name": "good"})
+    standby.follow(source)
+    standby.catch_up()
+    source.table("a").append(rows(2))
+    source.task("compute-statistics", "a", "tables")
+    source.manage("POST", "namespaces/ns/tables/a/protection", {"protected": True})
+    source.catalog.drop_table("ns.b")
+    source.rest("DELETE", "namespaces/ns/views/v")
+    standby.must_equal(source)
+    assert standby.table("a").metadata.statistics and is_protected(standby)
+    source.manage("POST", "restore", {"to": "good"})
+    standby.must_equal(source)
+    assert standby.ids("a") == standby.ids("b") == [1]
+    source.admin.rest("DELETE", "namespaces/ns/tables/a?force=true")
+    standby.must_equal(source)
+
+
 def test_nothing_else_changes_a_standby():
     source, standby = fresh()
     source.create("t", {}).append(rows(1))
