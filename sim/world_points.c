@@ -61,18 +61,22 @@ static size_t below(struct change *change, size_t bound)
     return prng_below(&change->prng, bound);
 }
 
-/* In `body` a ' stands for ". */
-static status send(struct change *change, struct catalog_request request, struct str body)
+status points_parse(struct catalog_context *catalog, struct str body, const struct json **out)
 {
-    struct catalog_context *catalog = change->catalog;
-    struct catalog_response response;
     struct buf text;
     buf_init(&text, catalog->arena, SIZE_MAX);
     for (size_t i = 0; i < body.size; i++)
         buf_byte(&text, (char)(body.data[i] == '\'' ? '"' : body.data[i]));
+    return json_parse_buf(&text, catalog->diag, out);
+}
+
+static status send(struct change *change, struct catalog_request request, struct str body)
+{
+    struct catalog_response response;
+    request.warehouse = change->warehouse.name;
     if (body.size > 0)
-        TRY(json_parse_buf(&text, catalog->diag, &request.body));
-    return catalog_mutate(catalog, &request, &response);
+        TRY(points_parse(change->catalog, body, &request.body));
+    return catalog_mutate(change->catalog, &request, &response);
 }
 
 #define SEND(change, operation, place, ...)                                                        \
@@ -302,10 +306,11 @@ static status expire(struct change *change)
     struct catalog_expiry expiry;
     struct catalog_ident table;
     TRY(any_table(change, &table, &(int64_t){0}));
-    TRY(catalog_expiry_find(change->catalog, STR(""), &table, &rules, 4, &expiry));
+    TRY(catalog_expiry_find(change->catalog, change->warehouse.name, &table, &rules, 4, &expiry));
     return expiry.snapshot_count == 0
                ? OK
-               : catalog_expiry_commit(change->catalog, STR(""), &table, &expiry, 1, &response);
+               : catalog_expiry_commit(change->catalog, change->warehouse.name, &table, &expiry, 1,
+                                       &response);
 }
 
 /* Publishes, and removes rows in small steps, so that half-removed tables are read too. */
@@ -365,6 +370,21 @@ status world_points_apply(struct command *command, struct command_context *all)
     if (result.code == STATUS_CORRUPT)
         world_fail(change.world, "points", "%s", diag_message(catalog->diag, result.code));
     return result;
+}
+
+status points_change(struct command *command, struct command_context *all,
+                     const struct catalog_warehouse *warehouse, uint64_t seed, uint64_t number)
+{
+    static status (*const plain[])(struct change *) = {
+        append,       append,       append,       append,        append,           alter,
+        alter,        alter,        alter,        create_table,  create_table,     create_table,
+        rename_table, rename_table, rename_table, drop_table,    change_namespace, change_namespace,
+        change_view,  change_view,  expire,       remove_dropped};
+    struct world_operation *operation = command->user;
+    struct change change = {operation->world, command,    all,
+                            &all->catalog,    *warehouse, .number = number};
+    prng_init(&change.prng, seed);
+    return plain[below(&change, COUNTOF(plain))](&change);
 }
 
 /* --- clients --- */

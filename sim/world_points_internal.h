@@ -52,7 +52,18 @@ struct world_points {
     hlc_stamp ended[POINTS_OBJECTS_MAX];     /* when the removal of its rows became due */
 };
 
+/* world_points.c */
+/* In `body` a ' stands for ". */
+status points_parse(struct catalog_context *catalog, struct str body, const struct json **out);
+/* Makes a change that has nothing to do with points, in any warehouse. The ids of its snapshots are
+ * twice its number, and the next one. */
+status points_change(struct command *command, struct command_context *all,
+                     const struct catalog_warehouse *warehouse, uint64_t seed, uint64_t number);
+
 /* world_points_look.c */
+uint64_t points_hash_with(struct arena *arena, uint64_t hash, const struct json *value);
+status points_read_metadata(struct catalog_context *context,
+                            const struct catalog_response *response, const struct json **out);
 extern const struct catalog_options points_options;
 struct catalog_ident points_ident(size_t namespace, size_t name); /* POINTS_NAMES: no name */
 /* Objects whose metadata file is that in `like`, which may be NULL, are not read again. */
@@ -60,6 +71,8 @@ void points_look(struct world *world, struct kv_reader *view, const struct point
                  struct points_picture *out);
 
 /* world_points_judge.c */
+/* Applies a write to a judge's rows, and copies its bytes to the arena. */
+void points_keep_row(struct kv_overlay *rows, struct arena *arena, const struct kv_write *write);
 /* P1: reads the node at a time, or at all points. */
 void points_judge_time(struct world *world, struct world_node *node);
 void points_judge_points(struct world *world, struct world_node *node, bool wants_all);

@@ -85,19 +85,24 @@ static void see_snapshot(struct world_points *points, const struct kv_write *wri
         points->expired[id] = stamp;
 }
 
+void points_keep_row(struct kv_overlay *rows, struct arena *arena, const struct kv_write *write)
+{
+    struct str key = {0}, value = {0};
+    if (!is_ok(TEXT_COPY(arena, key, write->key, NULL)) ||
+        !is_ok(TEXT_COPY(arena, value, write->value, NULL)) ||
+        !is_ok(write->is_delete ? kv_overlay_delete(rows, key, NULL)
+                                : kv_overlay_put(rows, key, value, NULL)))
+        ASSERT(false);
+}
+
 /* False: the entry has no row of the catalog. */
 static bool apply_rows(struct world_points *points, struct kv_payload payload)
 {
     struct kv_write write;
     bool found = true, is_of_catalog = false;
     while (is_ok(kv_payload_next(&payload, NULL, &write, &found)) && found) {
-        struct str key = {0}, value = {0};
-        if (!is_ok(TEXT_COPY(&points->row_arena, key, write.key, NULL)) ||
-            !is_ok(TEXT_COPY(&points->row_arena, value, write.value, NULL)) ||
-            !is_ok(write.is_delete ? kv_overlay_delete(points->rows, key, NULL)
-                                   : kv_overlay_put(points->rows, key, value, NULL)))
-            ASSERT(false);
-        if (key.data[0] == 'C' && key.size >= KEY_IN_SIZE) {
+        points_keep_row(points->rows, &points->row_arena, &write);
+        if (write.key.data[0] == 'C' && write.key.size >= KEY_IN_SIZE) {
             is_of_catalog = true;
             see_snapshot(points, &write, payload.stamp);
         }

@@ -14,7 +14,7 @@ struct catalog_ident points_ident(size_t namespace, size_t name)
     return (struct catalog_ident){&levels[namespace], 1, str_from(names[name])};
 }
 
-static uint64_t hash_with(struct arena *arena, uint64_t hash, const struct json *value)
+uint64_t points_hash_with(struct arena *arena, uint64_t hash, const struct json *value)
 {
     struct buf text;
     buf_init(&text, arena, SIZE_MAX);
@@ -24,7 +24,7 @@ static uint64_t hash_with(struct arena *arena, uint64_t hash, const struct json 
     return str_hash(buf_view(&text));
 }
 
-static status read_metadata(struct catalog_context *context,
+status points_read_metadata(struct catalog_context *context,
                             const struct catalog_response *response, const struct json **out)
 {
     struct catalog_stream *stream;
@@ -64,7 +64,7 @@ static void describe(struct arena *arena, const struct json *metadata, struct po
     for (struct json_iter iter = json_iter(metadata); json_next(&iter, &key, &item);)
         if (!str_is(key, "snapshots") && !str_is(key, "snapshot-log") && !str_is(key, "refs") &&
             !str_is(key, "metadata-log"))
-            out->rest = hash_with(arena, out->rest, item);
+            out->rest = points_hash_with(arena, out->rest, item);
     for (size_t i = 0; i < POINTS_REFS; i++)
         out->refs[i] = json_u64_or(json_get(json_get(metadata, "refs"), refs[i]), "snapshot-id", 0);
     for (struct json_iter iter = json_iter(json_get(metadata, "snapshots"));
@@ -75,9 +75,9 @@ static void describe(struct arena *arena, const struct json *metadata, struct po
     }
     const struct json *schema = current_of(metadata, "schemas", "schema-id", "current-schema-id");
     const struct json *view = current_of(metadata, "versions", "version-id", "current-version-id");
-    out->set = hash_with(arena, 0, json_get(json_get(metadata, "properties"), "p"));
-    out->set = hash_with(arena, out->set, json_get(schema, "fields"));
-    out->set = hash_with(arena, out->set, json_get(view, "representations"));
+    out->set = points_hash_with(arena, 0, json_get(json_get(metadata, "properties"), "p"));
+    out->set = points_hash_with(arena, out->set, json_get(schema, "fields"));
+    out->set = points_hash_with(arena, out->set, json_get(view, "representations"));
 }
 
 static status look_at_object(struct catalog_context *context, struct catalog_request request,
@@ -98,7 +98,7 @@ static status look_at_object(struct catalog_context *context, struct catalog_req
         *out = *like;
         return OK;
     }
-    TRY(read_metadata(context, &response, &metadata));
+    TRY(points_read_metadata(context, &response, &metadata));
     describe(context->arena, metadata, out);
     return OK;
 }
@@ -116,7 +116,8 @@ static status look_at_namespace(struct catalog_context *context, size_t number,
     TRY(result);
     TRY(json_parse_document(context->arena, response.json, context->diag, &json));
     out->exists = true;
-    out->property = hash_with(context->arena, 0, json_get(json_get(json, "properties"), "p"));
+    out->property =
+        points_hash_with(context->arena, 0, json_get(json_get(json, "properties"), "p"));
     for (int i = 0; i < 2; i++) {
         request.op = i == 0 ? CATALOG_TABLE_LIST : CATALOG_VIEW_LIST;
         TRY(catalog_read(context, &request, &response));
