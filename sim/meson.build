@@ -17,6 +17,8 @@ world_sim_sources = files('world_access.c', 'world_access_command.c', 'world_acc
   'world_keyspace.c', 'world_keyspace_client.c', 'world_keyspace_judge.c', 'world_keyspace_watch.c',
   'world_points.c', 'world_points_judge.c', 'world_points_look.c',
   'world_removal.c',
+  'world_standby.c', 'world_standby_carrier.c', 'world_standby_command.c',
+  'world_standby_copy.c', 'world_standby_judge.c', 'world_standby_look.c',
   'world_delta.c', 'world_delta_judge.c', '../test/support/memory_store.c',
   'world_hive.c', 'world_hive_command.c', 'world_hive_judge.c', 'world_hive_model.c',
   'world_hive_read.c',
@@ -28,7 +30,7 @@ world_sim_sources = files('world_access.c', 'world_access_command.c', 'world_acc
 tarn_sim = executable('tarn-sim', 'sim_main.c', core_sim_sources, world_sim_sources,
   include_directories: [sim_inc, include_directories('../test/support')],
   dependencies: [lincheck_dep, base_dep, raft_dep, kv_dep, env_dep, storage_dep,
-    proposal_dep])
+    proposal_dep, standby_dep])
 
 # A few seeds with every build of the test matrix; the suite `sim` runs many.
 test('core-sim', tarn_sim, args: ['--core', '--seed', '1', '--runs', '60', '--quiet'],

@@ -40,10 +40,11 @@ struct sim_result {
 
 struct sim_options {
     uint64_t seed;
-    bool trace;       /* one line an event to standard error */
-    bool only_keys;   /* a world without clients of etcd's keys is not run */
-    bool only_hive;   /* nor is one without Hive tables */
-    bool only_points; /* nor one in which nobody reads the past */
+    bool trace;        /* one line an event to standard error */
+    bool only_keys;    /* a world without clients of etcd's keys is not run */
+    bool only_hive;    /* nor is one without Hive tables */
+    bool only_points;  /* nor one in which nobody reads the past */
+    bool only_standby; /* nor one without a standby */
     /* Not NULL (core only): a run small enough for the model, and what happened in it goes here. */
     FILE *events;
 };

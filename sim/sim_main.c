@@ -63,6 +63,7 @@ struct arguments {
     bool only_keys;
     bool only_hive;
     bool only_points;
+    bool only_standby;
     uint64_t seeds[SEEDS_MAX]; /* from --seeds FILE: these first */
     size_t seed_count;
 };
@@ -90,6 +91,7 @@ static int usage(void)
         "usage: tarn-sim [--core|--world] [--seed S] [--runs N] [--jobs J] [--minutes M]\n"
         "                [--seconds S] [--commit HASH [--derive]] [--seeds FILE] [--require-rare]\n"
         "                [--trace] [--quiet] [--events FILE] [--keys] [--hive] [--points]\n"
+        "                [--standby]\n"
         "  --seed S      seeds S, S + 1, ... (alone: only S); else drawn from chance\n"
         "                from chance\n"
         "  --seeds FILE  first the seeds in FILE: lines `core|world SEED what it found`\n"
@@ -98,6 +100,7 @@ static int usage(void)
         "  --keys        skip the seeds without watchers, leases and locks (world)\n"
         "  --hive        skip the seeds without Hive tables (world)\n"
         "  --points      skip the seeds without points in time (world)\n"
+        "  --standby     skip the seeds without a standby (world)\n"
         "  --require-rare  fail when a state of sim/rare.def was never reached\n");
     return 2;
 }
@@ -163,6 +166,8 @@ static bool flag(const char *name, struct arguments *arguments)
         arguments->only_hive = true;
     else if (str_is(given, "--points"))
         arguments->only_points = true;
+    else if (str_is(given, "--standby"))
+        arguments->only_standby = true;
     else if (str_is(given, "--derive"))
         arguments->derive = true;
     else if (str_is(given, "--require-rare"))
@@ -236,7 +241,8 @@ static void run_one(const struct arguments *arguments, uint64_t number, struct w
                                   .events = arguments->events,
                                   .only_keys = arguments->only_keys,
                                   .only_hive = arguments->only_hive,
-                                  .only_points = arguments->only_points};
+                                  .only_points = arguments->only_points,
+                                  .only_standby = arguments->only_standby};
     struct sim_result result;
     struct sim_result again;
     arguments->run(&options, &result);

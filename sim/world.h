@@ -45,6 +45,7 @@ struct world_delta;
 struct world_removal;
 struct world_hive;
 struct world_points;
+struct world_standby;
 
 /* A record of the log, without its bytes. */
 struct world_record {
@@ -128,7 +129,8 @@ enum world_kind {
     WORLD_DELTA,   /* world_delta.c */
     WORLD_REMOVAL, /* world_removal.c */
     WORLD_HIVE,    /* world_hive.c */
-    WORLD_POINTS   /* world_points.c */
+    WORLD_POINTS,  /* world_points.c */
+    WORLD_STANDBY  /* world_standby.c */
 };
 enum { WORLD_ANSWER_MAX = 6 };
 /* A client's operation, or the leader's part of a forwarded one. */
@@ -242,6 +244,7 @@ struct world {
     struct world_removal *removal;   /* NULL: no file is deleted */
     struct world_hive *hive;         /* NULL: there are no Hive tables */
     struct world_points *points;     /* NULL: nobody reads the past */
+    struct world_standby *standby;   /* NULL: no warehouse follows another */
     struct world_access *access;     /* NULL: there are no users */
     struct world_keyspace *keyspace; /* NULL: nobody uses etcd's keys */
     uint64_t next_index;             /* of the log, to be judged */

@@ -16,6 +16,7 @@
 #include "sim/world_keyspace.h"
 #include "sim/world_points.h"
 #include "sim/world_removal.h"
+#include "sim/world_standby.h"
 #include "sim/world_streams.h"
 
 #include <inttypes.h>
@@ -74,6 +75,8 @@ static status apply(struct command *command, struct command_context *context)
         return world_hive_apply(command, context);
     if (operation->kind == WORLD_POINTS)
         return world_points_apply(command, context);
+    if (operation->kind == WORLD_STANDBY)
+        return world_standby_apply(command, context);
     if (operation->kind > WORLD_APPEND)
         return world_jobs_apply(operation, &context->jobs);
     if (operation->kind == WORLD_APPEND)
@@ -145,6 +148,8 @@ static void settle(struct world_operation *operation, status result)
             world_removal_settled(operation, result);
         else if (!world->is_over && operation->kind == WORLD_HIVE)
             world_hive_settled(operation, result);
+        else if (!world->is_over && operation->kind == WORLD_STANDBY)
+            world_standby_settled(operation, result);
         else if (!world->is_over && operation->kind != WORLD_POINTS)
             world_jobs_settled(operation, result);
     } else if (operation->kind == WORLD_APPEND) {
@@ -256,6 +261,8 @@ static void submit(struct world *world, struct world_node *node, struct world_op
         world_streams_prepare(operation);
     if (operation->kind == WORLD_HIVE)
         world_hive_prepare(operation);
+    if (operation->kind == WORLD_STANDBY)
+        world_standby_prepare(operation);
     if (replica_admit(node->replica, &others))
         replica_submit(node->replica, task);
     else
@@ -411,6 +418,8 @@ void world_client_turn(struct world *world)
             world_hive_turn(world, node);
         else if (world_points_wants_turn(world))
             world_points_turn(world, node);
+        else if (world_standby_wants_turn(world))
+            world_standby_turn(world, node);
         else if (world_access_wants_turn(world))
             world_access_turn(world, node);
         else if (world_keyspace_wants_turn(world))

@@ -171,6 +171,7 @@ static status carry_out(struct world_operation *operation, struct jobs_context *
     case WORLD_STREAMS:
     case WORLD_DELTA:
     case WORLD_POINTS:
+    case WORLD_STANDBY:
     case WORLD_HIVE:
     case WORLD_REMOVAL:
     case WORLD_PUT:

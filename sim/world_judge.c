@@ -14,6 +14,7 @@
 #include "sim/world_keyspace.h"
 #include "sim/world_points.h"
 #include "sim/world_removal.h"
+#include "sim/world_standby.h"
 #include "sim/world_streams.h"
 
 #include <inttypes.h>
@@ -83,6 +84,8 @@ static void look_at(struct world *world, const struct raft_entry *entry)
         world_hive_committed(world, entry->index, payload);
     if (world->points != NULL)
         world_points_committed(world, payload);
+    if (world->standby != NULL)
+        world_standby_committed(world, payload);
     if (world->jobs != NULL)
         world_jobs_committed(world, entry->index, &payload);
 }
@@ -93,7 +96,8 @@ void world_committed(struct world *world, struct world_node *node)
     struct kv_store *store = replica_store(node->replica);
     bool is_judged = world->catalog != NULL || world->jobs != NULL || world->access != NULL ||
                      world->keyspace != NULL || world->streams != NULL || world->delta != NULL ||
-                     world->removal != NULL || world->hive != NULL || world->points != NULL;
+                     world->removal != NULL || world->hive != NULL || world->points != NULL ||
+                     world->standby != NULL;
     if (raft == NULL || store == NULL || !is_judged)
         return;
     uint64_t known = u64_max(kv_store_meta(store).applied_index, raft_commit_index(raft));

@@ -12,6 +12,7 @@
 #include "sim/world_keyspace.h"
 #include "sim/world_points.h"
 #include "sim/world_removal.h"
+#include "sim/world_standby.h"
 #include "sim/world_streams.h"
 
 #include <inttypes.h>
@@ -238,6 +239,7 @@ static void play(struct world *world)
     world_delta_finish(world);
     world_hive_finish(world);
     world_points_finish(world);
+    world_standby_finish(world);
     world_keyspace_finish(world);
     judge(world);
 }
@@ -267,6 +269,7 @@ static void end(struct world *world)
     world_removal_destroy(world);
     world_hive_destroy(world);
     world_points_destroy(world);
+    world_standby_destroy(world);
     world_access_destroy(world);
     world_keyspace_destroy(world);
     sim_queue_deinit(&world->queue);
@@ -296,9 +299,11 @@ void world_sim_run(const struct sim_options *options, struct sim_result *out)
         world_removal_create(world);
         world_hive_create(world);
         world_points_create(world);
+        world_standby_create(world);
         if ((world->keyspace != NULL || !options->only_keys) &&
             (world->hive != NULL || !options->only_hive) &&
-            (world->points != NULL || !options->only_points))
+            (world->points != NULL || !options->only_points) &&
+            (world->standby != NULL || !options->only_standby))
             play(world);
     }
     end(world);

@@ -35,7 +35,8 @@ static uint32_t any_wire(struct world *world)
 
 void world_version_draw(struct world *world)
 {
-    bool is_mixed = world_chance(world, 1, world->points != NULL ? 4 : 2);
+    /* A standby needs the newest version. */
+    bool is_mixed = world->standby == NULL && world_chance(world, 1, world->points != NULL ? 4 : 2);
     world->is_upgraded = is_mixed && world_chance(world, 2, 3);
     for (uint32_t i = 0; i < world->nodes; i++)
         world->node[i].wire_version = is_mixed ? any_wire(world) : WIRE_VERSION_MAX;
