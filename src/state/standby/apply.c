@@ -8,6 +8,7 @@
  * A3  A standby follows only the warehouse that it has begun with. Otherwise an empty cluster at
  *     the source's address would wipe the last copy of the data.
  */
+#include "state/standby/standby_bugs.h"
 #include "state/standby/standby_internal.h"
 
 enum { PROBLEM_MAX = 1000 };
@@ -146,7 +147,7 @@ static status complete(struct standby_context *context, struct standby_row *row,
         TRY(mirror_set_role(context->catalog, &context->warehouse, ROLE_STANDBY));
     }
     /* The listing was made after the fence, so the source has nothing more. */
-    bool is_final = str_eq(json_text(head, "fenced-for"), context->identity);
+    bool is_final = STANDBY_BUG == 241 || str_eq(json_text(head, "fenced-for"), context->identity);
     return is_final && row->state == STANDBY_PROMOTING ? standby__take_over(context, row) : OK;
 }
 
@@ -158,7 +159,7 @@ static status apply_round(struct standby_context *context, struct standby_row *r
     TRY(check_source(context, row, head));
     if (objects == NULL) /* The worker only asks, before it copies any file. */
         return OK;
-    if (json_u64_or(round, "serial", UINT64_MAX) != row->serial) /* A2 */
+    if (STANDBY_BUG != 242 && json_u64_or(round, "serial", UINT64_MAX) != row->serial) /* A2 */
         return FAIL(context->catalog->diag, COMMIT_FAILED,
                     "the standby has changed since the round began");
     TRY(record_lost(context, row, head));
