@@ -96,6 +96,7 @@ def hunt(bug, common, changed, folder, build, seconds, model):
     binary = here / "tarn-sim"
     kind = ["--world" if number >= OF_WORLD else "--core"] + ["--keys"] * (number >= OF_KEYS)
     kind += ["--points"] * (name == "points")
+    kind += ["--standby"] * (name == "standby")
     if number >= OF_WORLD:
         link_world(build, here, number, binary)
     else:

@@ -447,7 +447,7 @@ JOBS = [
     Case("TASK_COPY", f"POST {M}/tasks/{{task}}/copy", "server", "work",
          lambda o: o.fence | {"step": "check"}, "CommitFailedException"),
     *(Case("COPY_TARGET", f"POST {W}/{{w}}/{path}", "warehouse", "maintain",
-           {"namespace": ["space1"], "table": "copy", "source-uuid": "of-another-cluster"})
+           lambda o: o.ns and {"namespace": ["space1"], "table": "copy", "source-uuid": "foreign"})
       for path in ("copy-target", "copy-target/reserve")),
     Case("FILE_WORK_LIST", f"GET {M}/file-work", "server", ""),
     Case("WORKER_LIST", f"GET {M}/workers", "server", "work"),

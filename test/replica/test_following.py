@@ -137,6 +137,21 @@ def test_nothing_else_changes_a_standby():
     assert source.ids("t") == [1, 2]
 
 
+def test_no_time_of_its_first_copy_can_be_read():
+    source, standby = fresh()
+    source.create("t", {})
+    (link := link_to(source)).cut()
+    standby.follow(source, link=link)
+    time.sleep(0.01)
+    loading = int(time.time() * 1000)
+    with refused("loaded only a part"):
+        standby.manage("POST", "points", {"name": "early"})
+    link.mend()
+    standby.catch_up()
+    with refused("loaded only a part"):
+        standby.at(loading).rest("GET", "namespaces")
+
+
 def test_it_deletes_later_than_its_source():
     source, standby = fresh()
     source.create("t", {}).append(rows(1))

@@ -9,6 +9,7 @@ import runner
 from both import ids, query, rows
 from broker import Broker
 from lake import refused
+from pyiceberg.types import StringType
 from regions import fresh, link_to, only_with_all
 from waiting import until
 
@@ -45,6 +46,39 @@ def test_a_planned_switch_loses_nothing_and_the_way_back_copies_no_file_again():
     assert source.ids("t") == [-2, -1, *acknowledged] and source.ids("idle") == [7]
     with refused("a standby has taken its place"):
         standby.set("t", {"a": "b"})
+
+
+def test_a_writer_that_has_missed_the_promotion_is_refused():
+    source, standby = fresh()
+    source.create("t", {}).append(rows(1))
+    standby.follow(source)
+    standby.catch_up()
+    stale = source.table("t").transaction()
+    stale.append(rows(2))
+    standby.replica("promote", "--force", "--yes")
+    with refused("the table has moved"):  # as from a client that retries without checking the uuid
+        standby.commit("t", *(each.model_dump(mode="json") for each in stale._updates))
+    standby.table("t").append(rows(3))
+    assert standby.ids("t") == [1, 3]
+
+
+def test_a_lost_snapshot_never_gets_the_schema_of_the_other_side():
+    source, standby = fresh()
+    source.create("t", {}).append(rows(1))
+    standby.follow(source)
+    standby.catch_up()
+    standby.replica("promote", "--force", "--yes")
+    for region, column in ((source, "lost"), (standby, "kept")):
+        region.table("t").update_schema().add_column(column, StringType()).commit()
+        region.table("t").append(rows(2).append_column(column, [[column]]))
+    source.follow(standby, "--overwrite", "--yes")
+    source.until_problem("different schemas")
+    (point,) = source.manage("GET", "points")["points"]
+    assert set(source.at(point["name"]).as_iceberg("t")["lost"].to_pylist()) == {None, "lost"}
+    source.manage("DELETE", f"points/{point['name']}")
+    source.must_equal(standby)
+    with refused("read-only"):
+        source.tarn("table", "copy", "ns.t", "ns.other")
 
 
 def test_deleted_rows_stay_deleted_on_the_way_there_and_back():
@@ -98,13 +132,14 @@ def test_a_delta_log_follows_and_loses_the_same_commits():
         return ids(query(deltalake.DeltaTable(
             region.table("t").location(), storage_options=region.world.store.environment())))
     source, standby = fresh()
-    source.create("t").append(rows(1))
+    source.create("t", {"delta-log.enabled": "true", "delta.checkpointInterval": "1"}).append(rows(1))
     link = link_to(source)
     standby.follow(source, link=link)
     standby.catch_up()
     source.table("t").append(rows(2))
     standby.catch_up()
     until(lambda: as_delta(standby) == [1, 2], "the standby's log has the commit", 10)
+    until(lambda: standby.objects("02.checkpoint.parquet"), "the standby writes a checkpoint", 10)
     link.cut()
     source.table("t").append(rows(3))
     source.table("t").append(rows(4))

@@ -78,6 +78,7 @@ struct catalog_request {
     size_t view_count;
     /* registerTable, registerView: the metadata file named in the body, read by the caller. */
     struct str metadata_file;
+    bool is_of_past;               /* The view is that of an earlier moment. */
     bool is_last_try;              /* an append that is refused now is not tried again */
     struct catalog_delta *delta;   /* NULL: the caller cannot write Delta commits */
     struct catalog_hive *hive;     /* NULL: it is one of Iceberg's own requests */

@@ -121,7 +121,8 @@ status standby_list(struct standby_context *context, const struct json *cursor,
     bool found = false;
     /* The standby loads the tables at this moment, so it must be readable. */
     TRY(history_moment_text(catalog, catalog->stamp, &now));
-    TRY(history_moment_find(catalog, &context->warehouse, now, 0, &moment));
+    if (context->warehouse.role != ROLE_LOADING) /* Its own worker only compares the names. */
+        TRY(history_moment_find(catalog, &context->warehouse, now, 0, &moment));
     TRY(standby_find(context, &row, &found));
     TRY(find_since(&self, cursor, &digest));
     TRY(pipelines_describe(&streams, row.state == STANDBY_PROMOTED ? NULL : row.resumes,

@@ -70,8 +70,9 @@ static status find_grants(struct applying *self, const struct mirror_object *obj
 static status misfit(struct applying *self, const struct mirror_object *object)
 {
     return FAIL(self->access.catalog.diag, COMMIT_FAILED,
-                "the standby's %.*s is not what the round expects",
-                STR_ARG(str_cut(object->ident.name, 200)));
+                "the standby's %.*s is not what the round expects. If this lasts, a table that no "
+                "standby covers may have that name here. Rename the source's table then",
+                STR_ARG(str_cut(object->ident.name, 120)));
 }
 
 /* Sets the id, which is 0 also for a table that the round may not touch (O2). */
@@ -176,8 +177,15 @@ static status put_content(struct applying *self, struct step *step)
     TRY(find_own(self, &step->is, json_text(commit, "of")));
     if ((step->is.id != 0) != (is_view ? step->had_name : json_get(commit, "base") != NULL))
         return misfit(self, &step->is);
-    return is_view ? mirror_follow_view(catalog, &step->is, json_get(step->json, "content"))
-                   : mirror_follow_table(catalog, &step->is, commit);
+    if (is_view)
+        return mirror_follow_view(catalog, &step->is, json_get(step->json, "content"));
+    struct catalog_commit made;
+    TRY(mirror_follow_table(catalog, &step->is, commit, &made));
+    made.ident = step->is.ident; /* The commit's own names are in the scratch memory. */
+    made.warehouse = self->context->warehouse.name;
+    if (self->context->delta_commits != NULL && (made.needs_checkpoint || made.replaces_log))
+        buf_append(self->context->delta_commits, &made, sizeof(made));
+    return OK;
 }
 
 static status put_rules(struct applying *self, struct step *step)

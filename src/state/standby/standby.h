@@ -21,6 +21,8 @@ struct standby_context {
     const struct access_context *access;
     struct catalog_warehouse warehouse;
     struct str identity; /* names this warehouse among those of all clusters */
+    /* Gets a struct catalog_commit for each table whose Delta log needs the leader. May be NULL. */
+    struct buf *delta_commits;
 };
 
 /* Rows have the names of these. */

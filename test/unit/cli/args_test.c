@@ -209,8 +209,7 @@ static void a_synonym_changes_no_meaning(void **state)
     assert_string_equal(args.words[0], "ls");
     refused("tarn table delte a.b", "`tarn table` has no command 'delte'",
             "did you mean 'delete'?");
-    refused("tarn table move a.b c", "`tarn table` has no command 'move'",
-            "did you mean 'rename'?");
+    refused("tarn view move a.b c", "`tarn view` has no command 'move'", "did you mean 'rename'?");
     refused("tarn ns move a b", "`tarn ns` has no command 'move'", "see `tarn help ns`");
     refused("tarn view dump a.b", "`tarn view` has no command 'dump'", "see `tarn help view`");
     refused("tarn cert list", "`tarn cert` has no command 'list'", "see `tarn help cert`");

@@ -273,8 +273,14 @@ status manage__replica_report(struct manage_call *call, struct pipelines_context
 {
     struct replica_call self;
     struct standby_row row;
+    struct buf commits;
     TRY(begin_change(call, context, &self));
+    buf_init(&commits, context->catalog->arena, SIZE_MAX);
+    self.context.delta_commits = &commits;
     TRY(standby_report(&self.context, call->body, &row));
+    TRY(buf_finish(&commits, "the commits of a round", &call->diag));
+    call->proposal.command.commits = BUF_ITEMS(commits, struct catalog_commit);
+    call->proposal.command.commit_count = BUF_COUNT(commits, struct catalog_commit);
     jw_object(&self.w);
     jw_put_str(&self.w, "identity", self.context.identity);
     jw_put_str(&self.w, "location", context->warehouse.location);

@@ -102,6 +102,7 @@ status call__enter_past(struct api_call *call, struct access_context *access)
                     STR_ARG(past->moment.pinned)));
     TRY(access_at(access, &warehouse, &past->moment, &then));
     *access = then;
+    call->request.is_of_past = true;
     return replace_snapshot(call, then.catalog.view);
 }
 

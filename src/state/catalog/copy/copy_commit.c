@@ -10,6 +10,7 @@
 #include "state/catalog/copy/copy_internal.h"
 #include "state/catalog/events/events.h"
 #include "state/catalog/history/history_internal.h"
+#include "state/catalog/lookup.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/names.h"
 #include "state/catalog/removal/screen.h"
@@ -95,9 +96,11 @@ static status set_mark(struct table_edit *edit, const struct catalog_copy *copy)
     }
     edit->changed |= !edit->now.is_copy;
     edit->now.is_copy = true;
-    if (copy->takes_name) {
-        edit->now.moved_from = json_text(copy->commit, "root");
-        edit->now.moved_ms = catalog_now_ms(edit->context);
+    /* Buckets of two storage services may have the same name, and then no path tells them apart. */
+    struct str root = json_text(copy->commit, "root");
+    if (copy->takes_name && !catalog_is_within(edit->context, edit->now.location, root)) {
+        edit->now.moved_from = root;
+        edit->now.moved_ms = 0;
     }
     return copy->ends_mark ? copy__end_mark(edit) : OK;
 }
@@ -105,7 +108,7 @@ static status set_mark(struct table_edit *edit, const struct catalog_copy *copy)
 /* --- snapshots --- */
 
 /* C2 */
-static status remove_snapshots(struct table_edit *edit, const struct json *ids)
+static status remove_snapshots(struct table_edit *edit, const struct json *ids, bool *out_has_own)
 {
     struct catalog_context *context = edit->context;
     struct buf text = rows__buf(context);
@@ -121,6 +124,7 @@ static status remove_snapshots(struct table_edit *edit, const struct json *ids)
         status may = points__check_removal(edit, id);
         if (may.code == STATUS_COMMIT_FAILED) {
             diag_reset(context->diag);
+            *out_has_own = true;
             continue;
         }
         TRY(may);
@@ -189,7 +193,6 @@ static status take_history(struct table_edit *edit, const struct json *commit)
     const struct json *metadata = json_get(commit, "metadata"), *json = NULL;
     uint64_t length = edit->base.next_log - edit->base.first_log;
     uint64_t kept = u64_min(json_u64_or(commit, "kept-log", 0), length);
-    TRY(remove_snapshots(edit, json_get(commit, "removed-snapshots")));
     if (kept < length) {
         edit->log_cut = u64_max(edit->log_cut, edit->base.next_log - kept);
         edit->changed = true;
@@ -209,9 +212,11 @@ static status apply(struct table_edit *edit, const struct catalog_copy *copy,
                     struct catalog_response *out)
 {
     const struct json *metadata = NULL, *delta = json_get(copy->commit, "delta");
+    bool has_own = false;
     TRY(json_need_object(copy->commit, "metadata", what, edit->context->diag, &metadata));
     TRY(take_numbers(edit, metadata));
-    TRY(copy__definitions(edit, metadata));
+    TRY(remove_snapshots(edit, json_get(copy->commit, "removed-snapshots"), &has_own));
+    TRY(copy__definitions(edit, metadata, has_own));
     TRY(copy__properties(edit, metadata));
     TRY(set_mark(edit, copy));
     TRY(take_history(edit, copy->commit));

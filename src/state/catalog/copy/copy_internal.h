@@ -22,8 +22,10 @@ struct catalog_guard copy__guard(struct catalog_guard guard);
 
 /* --- copy_rows.c: each makes some rows equal to `metadata` --- */
 
-/* Schemas, partition specs and sort orders, with the ids of the current ones. */
-status copy__definitions(struct table_edit *edit, const struct json *metadata);
+/* Schemas, partition specs and sort orders, with the ids of the current ones. `has_own`: the table
+ * keeps a snapshot that its source lacks. That snapshot needs its schema and its specs as they are,
+ * so the result is PROTECTED if the source has given their ids another meaning. */
+status copy__definitions(struct table_edit *edit, const struct json *metadata, bool has_own);
 status copy__properties(struct table_edit *edit, const struct json *metadata);
 /* Both after the snapshots. */
 status copy__refs(struct table_edit *edit, const struct json *metadata);

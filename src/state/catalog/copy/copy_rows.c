@@ -16,7 +16,7 @@ typedef status make_row(struct table_edit *edit, struct str name, const struct j
                         struct key *key, struct buf *out);
 
 static status put_rows(struct table_edit *edit, enum key_part part, const struct json *list,
-                       make_row *make, struct id_set *wanted)
+                       make_row *make, bool only_adds, struct id_set *wanted)
 {
     const struct json *json = NULL;
     struct str name, row;
@@ -30,6 +30,11 @@ static status put_rows(struct table_edit *edit, enum key_part part, const struct
         TRY(table__get(edit, &key, &row, &found));
         if (found && str_eq(row, buf_view(&text)))
             continue;
+        if (found && only_adds)
+            return FAIL(edit->context->diag, PROTECTED,
+                        "A point keeps a snapshot that the source lacks, and the two tables have "
+                        "different schemas or partition specs with the same id. Save the rows that "
+                        "you need from that point, and then drop it with `tarn point drop`");
         TRY(table__put_buf(edit, &key, &text));
         edit->changed = true;
     }
@@ -56,13 +61,13 @@ static status find_others(struct table_edit *edit, enum key_part part, const str
 }
 
 static status mirror(struct table_edit *edit, enum key_part part, const struct json *list,
-                     make_row *make)
+                     make_row *make, bool only_adds)
 {
     struct id_set wanted = {edit->context->arena->allocator, 1};
     struct buf others;
     table__buf(edit, &others);
-    status result = put_rows(edit, part, list, make, &wanted);
-    if (is_ok(result))
+    status result = put_rows(edit, part, list, make, only_adds, &wanted);
+    if (is_ok(result) && !only_adds)
         result = find_others(edit, part, &wanted, &others);
     id_set_deinit(&wanted);
     TRY(result);
@@ -126,7 +131,7 @@ static status make_order(struct table_edit *edit, struct str name, const struct 
     return table__items_add(edit, &edit->orders, id, order);
 }
 
-status copy__definitions(struct table_edit *edit, const struct json *metadata)
+status copy__definitions(struct table_edit *edit, const struct json *metadata, bool has_own)
 {
     struct table_header *now = &edit->now;
     const struct {
@@ -145,7 +150,8 @@ status copy__definitions(struct table_edit *edit, const struct json *metadata)
         const struct json *list = NULL;
         int32_t id = 0;
         TRY(json_need_array(metadata, kinds[i].list, what, edit->context->diag, &list));
-        TRY(mirror(edit, kinds[i].part, list, kinds[i].make));
+        TRY(mirror(edit, kinds[i].part, list, kinds[i].make,
+                   has_own && kinds[i].part != PART_ORDER));
         TRY(read_id(edit, metadata, kinds[i].current, &id));
         if (table__items_find(kinds[i].items, id) == NULL)
             return FAIL(edit->context->diag, INVALID, "%s: no element has the %s %d", what,
@@ -202,7 +208,7 @@ static status make_ref(struct table_edit *edit, struct str name, const struct js
 status copy__refs(struct table_edit *edit, const struct json *metadata)
 {
     const struct json *refs = json_get(metadata, "refs");
-    TRY(mirror(edit, PART_REF, refs, make_ref));
+    TRY(mirror(edit, PART_REF, refs, make_ref, false));
     edit->now.current_snapshot_id =
         json_i64_or(json_get(refs, "main"), "snapshot-id", TABLE_NO_SNAPSHOT);
     if (json_i64_or(metadata, "current-snapshot-id", TABLE_NO_SNAPSHOT) !=
@@ -225,7 +231,7 @@ static status make_statistics(struct table_edit *edit, struct str name, const st
 
 status copy__statistics(struct table_edit *edit, const struct json *metadata)
 {
-    TRY(mirror(edit, PART_STATISTICS, json_get(metadata, "statistics"), make_statistics));
+    TRY(mirror(edit, PART_STATISTICS, json_get(metadata, "statistics"), make_statistics, false));
     return mirror(edit, PART_PARTITION_STATISTICS, json_get(metadata, "partition-statistics"),
-                  make_statistics);
+                  make_statistics, false);
 }

@@ -10,7 +10,8 @@
 #include "state/catalog/names.h"
 #include "state/kv/cluster_version.h"
 
-/* Writers that have missed a move are looked for so long. Each look reads a commit's manifests. */
+/* Writers that have missed a move are looked for so long after the table's first own commit. Each
+ * look reads a commit's manifests. */
 #define MOVE_MEMORY_MS (INT64_C(30) * 24 * 3600 * 1000)
 
 status catalog_copy_find_source(struct catalog_context *context,
@@ -51,6 +52,8 @@ status copy__check_hold(struct table_edit *edit)
         return FAIL(edit->context->diag, HELD,
                     "The table is about to move to another location; try again in a moment");
     edit->now.held_until_ms = 0;
+    if (edit->now.moved_from.size > 0 && edit->now.moved_ms == 0)
+        edit->now.moved_ms = now_ms;
     if (edit->now.moved_ms + MOVE_MEMORY_MS < now_ms) {
         edit->now.moved_from = STR("");
         edit->now.moved_ms = 0;

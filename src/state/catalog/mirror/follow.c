@@ -161,10 +161,10 @@ status mirror_follow_view(struct catalog_context *context, const struct mirror_o
  * are ordinary tables at once.
  */
 status mirror_follow_table(struct catalog_context *context, const struct mirror_object *object,
-                           const struct json *commit)
+                           const struct json *commit, struct catalog_commit *out)
 {
-    const struct catalog_copy copy = {commit, .ends_mark = true, .takes_any = true,
-                                      .grace_ms = object->warehouse->undrop_ms};
+    const struct catalog_copy copy = {commit, .ends_mark = true, .takes_name = true,
+                                      .takes_any = true, .grace_ms = object->warehouse->undrop_ms};
     struct mirror_origin origin = {.is_made = true};
     struct catalog_context own = *context;
     struct catalog_response response = {.http = 0};
@@ -176,6 +176,8 @@ status mirror_follow_table(struct catalog_context *context, const struct mirror_
     TRY(json_need_str(commit, "at", "the commit of a copy", context->diag, &origin.version));
     TRY(assume_lock(&own, object));
     TRY(catalog_copy_commit(&own, object->warehouse, &object->ident, &copy, &response));
+    *out =
+        response.commit_count > 0 ? response.commits[0] : (struct catalog_commit){.object_id = 0};
     TRY(mirror_find(context, &after));
     TRY(table__header_get(context->view, context->arena, object->warehouse->id, after.id,
                           context->diag, &header));

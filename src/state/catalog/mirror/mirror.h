@@ -91,6 +91,6 @@ status mirror_follow_namespace(struct catalog_context *context, const struct mir
                                const struct json *properties);
 status mirror_follow_view(struct catalog_context *context, const struct mirror_object *object,
                           const struct json *metadata);
-/* `commit` is as for catalog_copy_commit. */
+/* `commit` is as for catalog_copy_commit. *out has no id if the table has not changed. */
 status mirror_follow_table(struct catalog_context *context, const struct mirror_object *object,
-                           const struct json *commit);
+                           const struct json *commit, struct catalog_commit *out);

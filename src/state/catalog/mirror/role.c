@@ -39,12 +39,13 @@ status mirror_need_writable(const struct catalog_warehouse *warehouse, struct di
                 STR_ARG(warehouse->name));
 }
 
-/* The replica's worker must load single tables to continue. */
+/* The replica's worker must load single tables to continue. The past has its own gaps. */
 status mirror_need_readable(const struct catalog_warehouse *warehouse,
                             const struct catalog_request *request, struct diag *diag)
 {
     bool is_load = request->op == CATALOG_TABLE_LOAD || request->op == CATALOG_TABLE_CREDENTIALS;
-    if (warehouse->role != ROLE_LOADING || (is_load && str_starts(request->client, STR("tarn/"))))
+    if (warehouse->role != ROLE_LOADING || request->is_of_past ||
+        (is_load && str_starts(request->client, STR("tarn/"))))
         return OK;
     return FAIL(diag, UNAVAILABLE,
                 "The standby %.*s cannot be read until it has a complete copy of its source. `tarn "

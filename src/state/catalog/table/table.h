@@ -76,7 +76,7 @@ struct table_header {
     bool is_copy;
     int64_t held_until_ms; /* a move is about to switch, so commits wait */
     struct str moved_from; /* the folder into which a writer of the source would still write */
-    int64_t moved_ms;
+    int64_t moved_ms;      /* of its first own commit since then; 0: there was none */
     /* Only in a header of the past: the snapshots that the table has removed since. */
     uint64_t removed_later;
 
