@@ -103,7 +103,7 @@ static status pair(struct turn *turn)
     const struct json *own = NULL;
     TRY(read_listing(turn, &turn->own, STR(""), &own));
     carrier->step = CARRIER_COPIES;
-    return standby_pair(carrier->objects, json_get(own, "objects"), &carrier->arena,
+    return standby_pair(carrier->objects, json_get(own, "objects"), false, &carrier->arena,
                         &turn->own.diag, &carrier->objects);
 }
 

@@ -108,7 +108,7 @@ def test_after_a_disaster_the_lost_commits_are_listed_and_kept():
     standby.catch_up()
     link.cut()
     source.table("t").append(rows(2, 3))
-    source.create("late", {}).append(rows(4))
+    source.create("late", {}).append(rows(4), snapshot_properties={"tarn.pipeline": "clicks"})
     lost = [str(source.table(name).current_snapshot().snapshot_id) for name in ("late", "t")]
     assert "keeps trying" in standby.replica("promote", "--yes", "--timeout", "1s", code=1)
     said = standby.replica("promote", "--force", "--yes")
@@ -122,7 +122,7 @@ def test_after_a_disaster_the_lost_commits_are_listed_and_kept():
     source.follow(standby, "--overwrite", "--yes")
     source.catch_up()
     assert source.ids("t") == [1, 5] and not source.catalog.table_exists("ns.late")
-    assert all(each in source.replica("lost") for each in lost)
+    assert all(each in source.replica("lost") for each in (*lost, "clicks"))
     earlier = source.at(source.shown()["point"])
     assert earlier.ids("t") == [1, 2, 3] and earlier.ids("late") == [4]
 
@@ -132,7 +132,8 @@ def test_a_delta_log_follows_and_loses_the_same_commits():
         return ids(query(deltalake.DeltaTable(
             region.table("t").location(), storage_options=region.world.store.environment())))
     source, standby = fresh()
-    source.create("t", {"delta-log.enabled": "true", "delta.checkpointInterval": "1"}).append(rows(1))
+    properties = {"delta-log.enabled": "true", "delta.checkpointInterval": "1"}
+    source.create("t", properties).append(rows(1))
     link = link_to(source)
     standby.follow(source, link=link)
     standby.catch_up()
@@ -199,3 +200,39 @@ def test_a_planned_promotion_in_a_stream_stores_each_message_once():
 
 def test_a_forced_promotion_in_a_stream_stores_each_message_once():
     stream("--force")
+
+
+def lose(region, ending):
+    for key in region.objects(ending):
+        region.world.store.client.delete_object(Bucket=region.bucket, Key=key)
+
+
+def test_going_back_copies_the_files_that_the_old_source_has_lost():
+    for ending in (".parquet", ""):
+        source, standby = fresh()
+        for name in ("cold", "hot"):
+            source.create(name, {}).append(rows(1))
+            source.table(name).append(rows(2))
+        standby.follow(source)
+        standby.catch_up()
+        lose(source, ending)
+        standby.replica("promote", "--force", "--yes")
+        standby.table("hot").append(rows(3))
+        source.follow(standby, "--overwrite", "--yes")
+        if not ending:
+            source.until_problem("points")
+            (point,) = source.manage("GET", "points")["points"]
+            source.manage("DELETE", f"points/{point['name']}")
+        source.must_equal(standby)
+        assert (source.ids("cold"), source.ids("hot")) == ([1, 2], [1, 2, 3])
+
+
+def test_overwriting_repairs_a_standby_that_has_lost_files():
+    source, standby = fresh()
+    source.create("t", {}).append(rows(1, 2))
+    standby.follow(source)
+    standby.catch_up()
+    lose(standby, "")
+    standby.follow(source, "--overwrite", "--yes")
+    standby.catch_up()
+    assert standby.ids("t") == [1, 2]

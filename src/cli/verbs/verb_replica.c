@@ -331,7 +331,8 @@ static void add_lost(struct cli *cli, struct print_table *table, const struct js
                                     json_text(snapshot, "snapshot-id"),
                                     time_of(cli, snapshot, "timestamp-ms"),
                                     json_text(snapshot, "operation"),
-                                    json_text(snapshot, "added-records")};
+                                    json_text(snapshot, "added-records"),
+                                    json_text(snapshot, "pipeline")};
         print_table_row(table, cells);
     } while (json_next(&iter, NULL, &snapshot));
 }
@@ -339,7 +340,7 @@ static void add_lost(struct cli *cli, struct print_table *table, const struct js
 static int print_lost(struct cli *cli, const struct json *lost)
 {
     static const char *const titles[] = {"type", "name",      "change", "snapshot",
-                                         "time", "operation", "#added"};
+                                         "time", "operation", "#added", "pipeline"};
     const struct json *changes = json_get(lost, "changes"), *change;
     bool is_cut = json_u64_or(lost, "change-count", 0) > json_size(changes);
     struct print_table table;

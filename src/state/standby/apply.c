@@ -23,7 +23,9 @@ static status check_source(struct standby_context *context, const struct standby
     if (source.size == 0 || json_text(json_get(head, "cursor"), "moment").size == 0)
         return FAIL(diag, INVALID, "a round needs the head of the source's listing");
     if (str_eq(source, context->identity) || str_eq(json_text(head, "follows"), context->identity))
-        return FAIL(diag, PROTECTED, "the source is this warehouse, or a standby of it");
+        return FAIL(diag, PROTECTED,
+                    "the source is this warehouse, or a standby of it. Promote that standby, or "
+                    "use this warehouse again with `tarn replica drop --force`");
     if (row->source.size > 0 && !str_eq(row->source, source)) /* A3 */
         return FAIL(diag, PROTECTED,
                     "the source is another warehouse than before, perhaps a restored backup. "

@@ -28,6 +28,7 @@ struct pairing {
     struct own_key *keys;
     size_t count, key_count;
     struct json_writer *w;
+    bool takes_all_tables;
 };
 
 static bool is_table(const struct json *object)
@@ -133,6 +134,7 @@ static status write_pair(struct pairing *self, const struct json *object)
     bool is_current = had != NULL && (is_table(object) ? str_eq(json_text(had, "origin-version"),
                                                                 json_text(object, "version"))
                                                        : has_same(had, object, "content"));
+    is_current &= !self->takes_all_tables || !is_table(object);
     if (own != NULL)
         own->is_paired = true;
     if (is_current && has_same(had, object, "is") && has_same(had, object, "rules"))
@@ -146,11 +148,12 @@ static status write_pair(struct pairing *self, const struct json *object)
     return OK;
 }
 
-status standby_pair(const struct json *source, const struct json *own, struct arena *arena,
-                    struct diag *diag, const struct json **out)
+status standby_pair(const struct json *source, const struct json *own, bool takes_all_tables,
+                    struct arena *arena, struct diag *diag, const struct json **out)
 {
     struct standby_text text;
-    struct pairing self = {arena, diag, .w = standby__begin(&text, arena)};
+    struct pairing self = {arena, diag, .w = standby__begin(&text, arena),
+                           .takes_all_tables = takes_all_tables};
     const struct json *item = NULL;
     /* An answer that was cut or misread must not look like an empty warehouse. */
     if (json_size(source) == 0 || json_size(own) == 0)

@@ -101,6 +101,9 @@ void copy_close(struct table_copy *self);
  */
 status copy_files(struct table_copy *self, struct diag *diag);
 
+/* copy_mend.c. As copy_files, but it also checks the files of the snapshots that the target has. */
+status copy_and_mend(struct table_copy *self, struct diag *diag);
+
 /* copy_commit.c. After copy_files: writes the object that catalog_copy_commit takes
  * (state/catalog/copy/copy.h). */
 status copy_write_commit(struct table_copy *self, struct arena *arena, struct diag *diag,

@@ -15,6 +15,7 @@ struct replicate {
     /* From the answer to the last report. */
     uint64_t serial;
     bool is_loading, is_promoting, is_promoted;
+    bool is_first; /* No round is complete since the replica was created. */
     uint64_t reported_ms;
 
     struct arena cursor_memory;
@@ -35,6 +36,7 @@ struct round {
     struct buf ready;
     size_t sent, waiting_bytes;
     bool is_first_piece;
+    bool mends; /* Nobody knows whether the files that the standby has are whole. */
 };
 
 static inline uint64_t replicate__now_ms(const struct replicate *self)

@@ -35,6 +35,7 @@ status replicate__report(struct replicate *self, struct str members, struct aren
     TRY(remote_manage(self->task->remote, "POST", path, body, arena, diag, &reply));
     self->serial = json_u64_or(reply.json, "serial", 0);
     self->is_loading = json_bool_or(reply.json, "loading", false);
+    self->is_first = json_bool_or(reply.json, "first", false);
     self->is_promoting = json_bool_or(reply.json, "promoting", false);
     self->is_promoted = json_bool_or(reply.json, "promoted", false);
     self->reported_ms = replicate__now_ms(self);

@@ -104,9 +104,10 @@ static status list(struct round *round, struct diag *diag)
     if (!json_bool_or(round->head, "full", false))
         return OK;
     TRY(replicate__check(round, diag));
+    round->mends = self->is_first;
     TRY(ask(round, self->task->remote, self->warehouse, "POST", "replica/changes", STR("{}"), diag,
             &own));
-    return standby_pair(round->objects, json_get(own, "objects"), round->arena, diag,
+    return standby_pair(round->objects, json_get(own, "objects"), round->mends, round->arena, diag,
                         &round->objects);
 }
 

@@ -115,7 +115,7 @@ static status copy_or_await(struct copier *self, struct table_copy *copy, struct
     struct replicate *replicate = self->all->round->replicate;
     uint64_t began_ms = replicate__now_ms(replicate);
     for (bool has_told = false;; diag_reset(diag)) {
-        status result = copy_files(copy, diag);
+        status result = (self->all->round->mends ? copy_and_mend : copy_files)(copy, diag);
         uint64_t waited_ms = replicate__now_ms(replicate) - began_ms;
         if (result.code != STATUS_UNAVAILABLE || !copy->options.awaits_files ||
             waited_ms > AWAIT_MS_MAX)

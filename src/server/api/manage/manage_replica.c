@@ -286,6 +286,7 @@ status manage__replica_report(struct manage_call *call, struct pipelines_context
     jw_put_str(&self.w, "location", context->warehouse.location);
     jw_put_u64(&self.w, "serial", row.serial);
     jw_put_bool(&self.w, "loading", self.context.warehouse.role == ROLE_LOADING);
+    jw_put_bool(&self.w, "first", row.moment.size == 0);
     jw_put_bool(&self.w, "promoting", row.state == STANDBY_PROMOTING);
     jw_put_bool(&self.w, "promoted", row.state == STANDBY_PROMOTED);
     if (json_bool_or(call->body, "wants-settings", false))

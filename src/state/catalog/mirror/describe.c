@@ -184,6 +184,7 @@ static status describe_commit(struct catalog_context *context, struct str row,
     jw_put_i64(w, "timestamp-ms", json_i64_or(snapshot, "timestamp-ms", 0));
     jw_put_nonempty(w, "operation", json_text(summary, "operation"));
     jw_put_nonempty(w, "added-records", json_text(summary, "added-records"));
+    jw_put_nonempty(w, "pipeline", json_text(summary, "tarn.pipeline"));
     jw_end(w);
     return OK;
 }

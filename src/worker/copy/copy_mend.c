@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * copy_mend.c - copies to a target whose storage may have lost files, as after a disaster.
+ *
+ * A target that is whole costs a listing and a read of its manifests. Otherwise every file is
+ * copied that it lacks. That cannot bring back a manifest which the target wrote itself, so then
+ * its snapshots are replaced by copies of the source's.
+ */
+#include "worker/copy/copy_internal.h"
+
+struct check {
+    struct table_copy *copy;
+    struct diag *diag;
+    struct arena list, manifest, path;
+};
+
+static status check_file(struct check *self, struct str path, uint64_t bytes)
+{
+    const struct remote_table *table = &self->copy->target.table;
+    const struct copy_known *listed = copy__find(self->copy, path);
+    uint64_t found = listed != NULL ? listed->bytes : 0;
+    arena_reset(&self->path);
+    if (listed == NULL) {
+        TRY(remote_table_file(table, &self->path, path, self->diag, &path));
+        TRY(table->store->ops->size(table->store, path, self->diag, &found));
+    }
+    return found == bytes ? OK : FAIL(self->diag, INVALID, "a file has another size");
+}
+
+static status check_entries(struct check *self, const struct manifest_file *line, struct str bytes,
+                            struct manifest *manifest)
+{
+    uint64_t live = 0;
+    for (bool found = true; found;) {
+        struct manifest_entry entry = {.format = STR("")};
+        TRY(manifest_next(manifest, self->diag, &entry, &found));
+        if (!found || entry.status_of == MANIFEST_DELETED)
+            continue;
+        live++;
+        TRY(check_file(self, entry.path, (uint64_t)entry.size_bytes));
+    }
+    return manifest_is_cut(line, bytes, live) ? FAIL(self->diag, INVALID, "a manifest is cut off")
+                                              : OK;
+}
+
+static status check_manifest(void *context, const struct manifest_file *line)
+{
+    struct check *self = context;
+    struct copy_known *known = NULL;
+    struct manifest *manifest = NULL;
+    struct str bytes;
+    TRY(copy__note_always(self->copy, line->path, self->diag, &known));
+    if (known->is_complete)
+        return OK;
+    known->is_complete = true;
+    arena_reset(&self->manifest);
+    TRY(copy__read(self->copy, &self->copy->target, line->path, &self->manifest, self->diag,
+                   &bytes));
+    status result = manifest_open(&self->manifest, bytes, self->diag, &manifest);
+    if (is_ok(result))
+        result = check_entries(self, line, bytes, manifest);
+    manifest_close(manifest);
+    return result;
+}
+
+static status check_all(struct check *self, bool only_shared)
+{
+    struct table_copy *copy = self->copy;
+    const struct table *target = copy->target.table.metadata;
+    const struct json *const statistics[] = {target->statistics, target->partition_statistics};
+    TRY(copy__list_target(copy, self->diag));
+    for (size_t i = 0; i < target->snapshot_count; i++) {
+        struct str bytes, path = json_text(target->snapshots[i].json, "manifest-list");
+        if (only_shared &&
+            table_find_snapshot(copy->source.table.metadata, target->snapshots[i].id) == NULL)
+            continue;
+        arena_reset(&self->list);
+        TRY(copy__read(copy, &copy->target, path, &self->list, self->diag, &bytes));
+        TRY(manifest_list_each(&self->list, bytes, check_manifest, self, self->diag));
+    }
+    for (size_t i = 0; i < 2 && !only_shared; i++) {
+        const struct json *file = NULL;
+        for (struct json_iter iter = json_iter(statistics[i]); json_next(&iter, NULL, &file);)
+            TRY(check_file(self, json_text(file, "statistics-path"),
+                           json_u64_or(file, "file-size-in-bytes", 0)));
+    }
+    return OK;
+}
+
+/* A file that the table's keys do not open counts as missing, since nothing shows that it is there.
+ * `only_shared` leaves out what the commit will remove or replace in any case. */
+static status check_target(struct table_copy *copy, bool only_shared, struct diag *diag,
+                           bool *out_is_whole)
+{
+    struct check self = {copy, diag};
+    arena_init(&self.list, allocator_heap(), copy->task->memory_bytes / 4);
+    arena_init(&self.manifest, allocator_heap(), copy->task->memory_bytes / 2);
+    arena_init(&self.path, allocator_heap(), 1 << 20);
+    copy__forget_all(copy);
+    status result = check_all(&self, only_shared);
+    copy__forget_all(copy);
+    arena_deinit(&self.path);
+    arena_deinit(&self.manifest);
+    arena_deinit(&self.list);
+    *out_is_whole = is_ok(result);
+    if (result.code != STATUS_NOT_FOUND && result.code != STATUS_INVALID &&
+        result.code != STATUS_DENIED && result.code != STATUS_ILLEGAL_ARGUMENT)
+        return result;
+    diag_reset(diag);
+    return OK;
+}
+
+status copy_and_mend(struct table_copy *self, struct diag *diag)
+{
+    bool is_whole = false;
+    if (self->target.table.metadata == NULL)
+        return copy_files(self, diag);
+    self->options.checks_all = true;
+    TRY(check_target(self, false, diag, &is_whole));
+    self->options.checks_all = !is_whole;
+    TRY(copy_files(self, diag));
+    if (is_whole)
+        return OK;
+    TRY(check_target(self, true, diag, &is_whole));
+    self->options.keeps_originals &= is_whole;
+    return OK;
+}
