@@ -496,6 +496,33 @@ def compacted(m: Maker, catalog: RestCatalog) -> None:
     assert len(list(table.scan().plan_files())) == 1, "no compaction came"
 
 
+def copies(m: Maker) -> None:
+    """A copy, a moved table, a fenced source, and a standby that has no worker any more."""
+    for name in ("original", "copies", "promoted", "standby"):
+        m.cli("warehouse", "create", name)
+    catalog = RestCatalog("tarn", uri=m.uri, warehouse="original")
+    catalog.create_namespace("a")
+    for name, has_log in (("copied", "false"), ("moved", "true")):
+        catalog.create_table(("a", name), schema=rows(0).schema,
+                             properties={"delta-log.enabled": has_log}).append(rows(0))
+    with subprocess.Popen([m.binary, "worker", "--uri", m.uri, "--queue", "tables", "--queue",
+                           "streams", "--parallel", "8"], stderr=subprocess.DEVNULL) as worker:
+        try:
+            m.cli("table", "copy", "a.copied", "--warehouse", "original", "--to", "copies")
+            m.cli("table", "move", "a.moved", "--warehouse", "original", "--to", "copies")
+            for name, source in (("promoted", "original"), ("standby", "copies")):
+                m.cli("replica", "create", name, m.uri, "--source-warehouse", source)
+                deadline = time.monotonic() + 60
+                while "following" not in m.cli("replica", "show", name):
+                    assert time.monotonic() < deadline, f"{name} does not follow"
+                    time.sleep(0.2)
+            m.cli("replica", "promote", "promoted", "--yes")
+        finally:
+            worker.terminate()
+    # Whoever opens the folders later has no source to follow.
+    m.cli("replica", "create", "standby", f"http://{AWAY}:22193", "--source-warehouse", "copies")
+
+
 def delta_tables(m: Maker, catalog: RestCatalog) -> None:
     """One of each kind, and a commit of a Delta client."""
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["delta"]})
@@ -839,6 +866,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     say("pipelines")
     pipelines(m)
     from_pulsar(m)
+    copies(m)
     # The suite commits to this one.
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["next"]})
     catalog.create_table(("next", "t"), schema=pa.schema([pa.field("id", pa.int64())])).append(

@@ -38,6 +38,8 @@ PAST_PATHS = ["/management/v1/warehouse/past/points", "/v1/past@good/namespaces"
               "/v1/past@part/namespaces/a/tables", "/v1/past@good/namespaces/a/views/v",
               *(f"/v1/past@good/namespaces/a/tables/{name}"
                 for name in ("changed", "dropped", "moved", "restored"))]
+REPLICA_PATHS = [f"/management/v1/warehouse/{name}/replica"
+                 for name in ("original", "promoted", "standby")]
 LAKE = "/management/v1/warehouse/lake"
 Expectation = dict[str, Any]
 
@@ -77,6 +79,8 @@ def marked(path: str, answer: Any) -> tuple[Any, int | None]:
     if text == "/management/v1/cost":  # the sums grow with the days, the bytes do not
         live = {"live": answer["total"]["holders"]["live"]}
         answer = {"total": {"holders": live, "tables-not-measured": 0}}
+    if text.endswith("/replica"):  # These follow the clock and the workers.
+        answer = {key: value for key, value in answer.items() if key not in ("lag-ms", "problem")}
     if text.endswith("/workers"):
         answer = {"workers": ANY}
     if "/webhooks" in text:
@@ -92,7 +96,8 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     """Every answer, as expectations; last those of the requests that were repeated."""
     address = m.node.address
     found: list[Expectation] = []
-    for path in [*paths(address), *DELTA_PATHS, *PAST_PATHS, "/management/v1/cost/prices",
+    for path in [*paths(address), *DELTA_PATHS, *PAST_PATHS, *REPLICA_PATHS,
+                 "/management/v1/cost/prices",
                  "/management/v1/cost?table=shop.orders", f"{LAKE}/ownership",
                  f"{LAKE}/files/restored", f"{LAKE}/namespaces/ns/tables/parts/protection",
                  f"{LAKE}/namespaces/lent/tables/lender/borrowers"]:
