@@ -158,6 +158,16 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
         ("points", "goals", "create_growth"),
     "longest wait of another commit during a restore of 10,000 tables (s)":
         ("points", "goals", "restore_pause_s"),
+    "throughput of a first copy over rclone's, the worse of small and large files":
+        ("replica", "goals", "copy_ratio_rclone"),
+    "Spark's CPU time to rewrite the metadata of a million files over tarn's":
+        ("replica", "goals", "rewrite_cpu_ratio_spark"),
+    "own memory of the node or the worker during that rewrite (MiB)":
+        ("replica", "goals", "peak_mib"),
+    "share of the manifests read to copy one more commit":
+        ("replica", "goals", "follow_read_share"),
+    "lag of a standby at ten commits a second, 99th percentile (s)":
+        ("replica", "goals", "lag_p99_s"),
     "bytes read to meter a commit to a million files, over those for the whole table":
         ("scale", "goals", "meter_read_share"),
     "choice among 16 GPUs, the worst size (ms)": ("gpu", "goals", "choice_ms_max"),

@@ -26,7 +26,7 @@ def main() -> None:
     parts = {"copy": throughput.measure, "rewrite": rewriting.measure, "lag": lag.measure}
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--only", choices=parts)
-    parser.add_argument("--mib", type=int, default=2048,
+    parser.add_argument("--mib", type=int, default=1024,
                         help="of the large files together; the small ones have a quarter")
     parser.add_argument("--rounds", type=int, default=3, help="copies by each program")
     parser.add_argument("--files", type=int, default=1_000_000, help="of the rewritten table")

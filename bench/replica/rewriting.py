@@ -30,11 +30,12 @@ def new_table(lake: Lake, name: str) -> Any:
 
 
 def add_manifests(lake: Lake, name: str, table: Any, files: int) -> None:
-    """One snapshot of data files that do not exist. Delete files would have to, so it has none."""
-    os.makedirs(f"{table['location'].removeprefix('file://')}/metadata", exist_ok=True)
+    """One snapshot of empty data files. Delete files would need content, so it has none."""
+    for folder in "data", "metadata":
+        os.makedirs(f"{table['location'].removeprefix('file://')}/{folder}", exist_ok=True)
     listed, number = subprocess.check_output(
-        [large.MAKER, json.dumps(table), *map(str, (files, large.DAYS, files, 0))],
-        text=True).split()
+        [large.MAKER, json.dumps(table), *map(str, (files, large.DAYS, files, files)),
+         "--empty"], text=True).split()
     path = pathlib.Path(listed.removeprefix("file://"))
     with path.open("rb") as file:
         reader = fastavro.reader(file)
@@ -47,28 +48,26 @@ def add_manifests(lake: Lake, name: str, table: Any, files: int) -> None:
         {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 1})
 
 
-def data_files(lake: Lake, name: str) -> Iterator[tuple[str, int]]:
-    """Their locations and sizes, by a scan plan."""
+def data_files(lake: Lake, name: str) -> Iterator[str]:
+    """Their locations, by a scan plan."""
     waiting: list[tuple[str, Any]] = [("plan", {})]
     while waiting:
         route, body = waiting.pop()
         page = lake.send("POST", f"/v1/lake/namespaces/ns/tables/{name}/{route}", body).json()
         waiting += [("tasks", {"plan-task": each}) for each in page.get("plan-tasks", [])]
         for task in page.get("file-scan-tasks", []):
-            yield task["data-file"]["file-path"], task["data-file"]["file-size-in-bytes"]
+            yield task["data-file"]["file-path"]
 
 
 def place_files(lake: Lake, name: str, source: str, target: str) -> None:
-    """Sparse files at the target, as if the bucket had replicated them."""
+    """Empty files at the target, as if the bucket had replicated them."""
     folders = set()
-    for location, size in data_files(lake, name):
+    for location in data_files(lake, name):
         path = target.removeprefix("file://") + location.removeprefix(source)
         if (folder := os.path.dirname(path)) not in folders:
             folders.add(folder)
             os.makedirs(folder, exist_ok=True)
-        file = os.open(path, os.O_CREAT | os.O_WRONLY, 0o644)
-        os.ftruncate(file, size)
-        os.close(file)
+        os.close(os.open(path, os.O_CREAT | os.O_WRONLY, 0o644))
 
 
 @contextlib.contextmanager

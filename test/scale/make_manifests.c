@@ -2,7 +2,7 @@
 /*
  * make_manifests.c - writes the manifests of a very large table, whose data does not exist.
  *
- *   make-manifests METADATA FILES DAYS DELETE_EVERY TOUCHED
+ *   make-manifests METADATA FILES DAYS DELETE_EVERY TOUCHED [--empty]
  *
  * METADATA is JSON of a table of format version 2. Its spec has two int fields, a day and a shard;
  * all other columns are long. FILES data files of 400 to 600 MiB cover the days in order. Every
@@ -35,6 +35,7 @@ static struct {
     struct manifest_list_writer list;
     uint64_t files, days, delete_every, touched;
     int64_t sequence_number;
+    bool are_empty; /* The files have the size 0, so a copy has no bytes to compare. */
 } run;
 
 static void must(status result)
@@ -106,7 +107,7 @@ static void add_file(struct manifest_writer *writer, uint64_t number, bool is_de
                  .partition = partition,
                  .partition_count = COUNTOF(partition),
                  .record_count = size / ROW_BYTES,
-                 .size_bytes = size,
+                 .size_bytes = run.are_empty ? 0 : size,
                  .metrics = metrics},
         .status_of = MANIFEST_ADDED,
         .snapshot_id = 1,
@@ -165,9 +166,11 @@ int main(int argc, char **argv)
     uint64_t *const numbers[] = {&run.files, &run.days, &run.delete_every, &run.touched};
     const struct json *metadata;
     struct str bytes;
+    run.are_empty = strcmp(argv[argc - 1], "--empty") == 0;
     for (size_t i = 0; i < COUNTOF(numbers); i++)
-        if (argc != 6 || !str_to_u64(str_from(argv[i + 2]), numbers[i]))
-            must(FAIL(&run.diag, USAGE, "takes METADATA FILES DAYS DELETE_EVERY TOUCHED"));
+        if (argc != 6 + run.are_empty || !str_to_u64(str_from(argv[i + 2]), numbers[i]))
+            must(
+                FAIL(&run.diag, USAGE, "takes METADATA FILES DAYS DELETE_EVERY TOUCHED [--empty]"));
     arena_init(&run.arena, allocator_heap(), 1 << 30);
     prng_init(&run.prng, 1);
     must(json_parse(&run.arena, str_from(argv[1]), &limits, &run.diag, &metadata));
