@@ -309,7 +309,8 @@ int cli_replica_promote(struct cli *cli)
         return exit_code == CLI_OK ? print_replica(cli, &reply) : exit_code;
     if (cancels)
         say(cli,
-            "%s stays a standby. If its source is fenced already, run `tarn replica drop "
+            "%s stays a standby. If its source is fenced, and no other standby was promoted, run "
+            "`tarn replica drop "
             "--force` there\n",
             name);
     else

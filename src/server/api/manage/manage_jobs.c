@@ -12,6 +12,7 @@
 #include "state/command/owned.h"
 #include "state/jobs/input.h"
 #include "state/jobs/names.h"
+#include "state/standby/standby.h"
 #include "state/usage/charge.h"
 
 #include <inttypes.h>
@@ -443,14 +444,15 @@ status manage__task_submit(struct manage_call *call, struct jobs_context *contex
     return answer_task(call, &task);
 }
 
-/* Only its pipeline ends such a task, and makes a new one. */
+/* Only its pipeline or replica ends such a task, and makes a new one. */
 static status refuse_endless(struct jobs_context *context, const struct jobs_task *task)
 {
     if (!task->is_endless)
         return OK;
-    return FAIL(context->diag, COMMIT_FAILED,
-                "the task %" PRIu64 " belongs to a pipeline or a replica: change that instead",
-                task->id);
+    return FAIL(context->diag, COMMIT_FAILED, "the task %" PRIu64 " belongs to %s that instead",
+                task->id,
+                str_is(task->kind, STANDBY_KIND) ? "a replica: promote or drop"
+                                                 : "a pipeline: pause or resume");
 }
 
 status manage__task_cancel(struct manage_call *call, struct jobs_context *context)
