@@ -46,7 +46,7 @@ static struct str canonical(const struct relocation *self, struct str path, stru
 
 static void report(struct table_copy *self, uint64_t bytes)
 {
-    uint64_t done = self->state->bytes_done += bytes;
+    uint64_t done = atomic_fetch_add(&self->state->bytes_done, bytes) + bytes;
     worker_task_progress(self->task, self->options.is_dry_run ? "counting" : "copying", done,
                          u64_max(done, self->state->bytes_expected), "bytes");
 }
