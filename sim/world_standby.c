@@ -136,6 +136,9 @@ static void operator_turn(struct world *world, struct world_node *node)
     wish.what = !follows                                               ? WISH_FOLLOW
                 : standby->is_finishing || standby_chance(world, 1, 2) ? WISH_PROMOTE
                                                                        : WISH_FORCE;
+    if (standby->lakes[wish.lake].has_point_in_way)
+        wish.what = WISH_DROP_POINT;
+    standby->lakes[wish.lake].has_point_in_way = false;
     standby_ask(world, node, wish);
 }
 

@@ -11,7 +11,7 @@
  * R1  A standby that can be read equals the source's picture at the moment that it names, and that
  *     moment never goes back. Like any read of the past, it may lack snapshots that have expired
  *     since, their tags, and entries of the snapshot log. It may still have a snapshot that one of
- *     its own points has kept.
+ *     its own points has kept, with its schema.
  * R2  Nothing but a round changes a standby, and nothing changes a fenced source.
  * R3  A planned promotion loses nothing: the source is fenced, and both are equal.
  * R4  In each warehouse that can be read, each committed offset is in exactly one snapshot.

@@ -4,6 +4,7 @@
  * server's own code.
  */
 #include "sim/world_standby_internal.h"
+#include "state/catalog/history/points.h"
 #include "state/catalog/lookup.h"
 #include "state/catalog/table/lineage.h"
 #include "state/kv/cluster_version.h"
@@ -223,6 +224,13 @@ static status fence(struct serving *self)
     return standby_fence(&self->standby, lake_name(self->wish.lake));
 }
 
+static status drop_point(struct serving *self)
+{
+    struct standby_row row;
+    TRY(standby_get(&self->standby, &row));
+    return point_drop(&self->all->catalog, &self->standby.warehouse, row.point);
+}
+
 static status serve(struct serving *self)
 {
     const struct standby_wish *wish = &self->wish;
@@ -242,6 +250,7 @@ static status serve(struct serving *self)
     case WISH_REPEAT:
     case WISH_REPORT: return report(self);
     case WISH_FENCE: return fence(self);
+    case WISH_DROP_POINT: return drop_point(self);
     }
     ASSERT(false);
 }
@@ -265,6 +274,8 @@ status world_standby_apply(struct command *command, struct command_context *all)
     const char *why = is_ok(result) ? "done" : diag_message(all->catalog.diag, result.code);
     world_trace(operation->world, "wish %d, number %d, for warehouse %d: %s", self.wish.what,
                 self.wish.number, self.wish.lake, why);
+    if (strstr(why, "tarn point drop") != NULL)
+        operation->world->standby->lakes[self.wish.lake].has_point_in_way = true;
     if (result.code == STATUS_CORRUPT)
         world_fail(operation->world, "standby", "%s", why);
     return result;

@@ -33,14 +33,16 @@ enum standby_what {
     WISH_REPEAT, /* a report for which nobody waits any more */
     WISH_CLAIM,
     WISH_REPORT,
-    WISH_FENCE
+    WISH_FENCE,
+    WISH_DROP_POINT
 };
 
 /* A table or view as a client sees it, without its paths and its uuid. All 0: there is none. */
 struct lake_object {
-    uint64_t file; /* the hash of its metadata location, which no other warehouse has */
-    uint64_t rest; /* the hash of all that an expiry leaves alone */
-    uint64_t log;  /* the hash of its snapshot log */
+    uint64_t schemas; /* a hash of all of them; `rest` has the current one */
+    uint64_t file;    /* the hash of its metadata location, which no other warehouse has */
+    uint64_t rest;    /* the hash of all that an expiry leaves alone */
+    uint64_t log;     /* the hash of its snapshot log */
     uint64_t head, tag;
     uint64_t snapshots[LAKE_SNAPSHOT_WORDS];
 };
@@ -69,6 +71,7 @@ struct lake {
     hlc_stamp expired;                   /* when it last lost a snapshot */
     uint64_t promotions;
     bool was_forced;
+    bool has_point_in_way; /* A round was refused until the operator drops a point. */
 };
 
 /* The worker of a replica's task. The JSON values of its round are in its arena. */

@@ -42,14 +42,17 @@ static const char *difference(const struct lake_object *wanted, const struct lak
         return "its metadata";
     if (wanted->tag != found->tag && (found->tag != 0 || has(alive, wanted->tag)))
         return "its tag";
+    bool has_kept = false;
     for (size_t i = 0; i < LAKE_SNAPSHOT_WORDS; i++) {
+        has_kept |= (found->snapshots[i] & ~wanted->snapshots[i]) != 0;
         uint64_t lacking = wanted->snapshots[i] & ~found->snapshots[i];
         if ((lacking & alive[i]) != 0)
             return "a snapshot that it lacks";
         if ((found->snapshots[i] & ~wanted->snapshots[i] & ~kept[i]) != 0)
             return "a snapshot too many";
     }
-    return NULL;
+    /* A lost snapshot that a point keeps needs its schema. */
+    return has_kept || wanted->schemas == found->schemas ? NULL : "its schemas";
 }
 
 static void compare(struct world *world, const char *rule, size_t number,

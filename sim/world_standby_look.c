@@ -71,11 +71,16 @@ static void see_snapshot(struct world *world, const struct json *json, struct la
 static void describe(struct world *world, const struct json *metadata, struct lake_object *out)
 {
     static const char *const own[] = {
-        "table-uuid", "location",     "last-updated-ms",      "metadata-log",   "refs",
+        "table-uuid", "location",     "last-updated-ms",      "metadata-log",   "refs", "schemas",
         "snapshots",  "snapshot-log", "last-sequence-number", "last-column-id", NULL};
     struct arena *arena = &world->standby->scratch;
     const struct json *refs = json_get(metadata, "refs"), *item = NULL;
     out->rest = hash_members(arena, metadata, own);
+    out->schemas = points_hash_with(arena, 0, json_get(metadata, "schemas"));
+    for (struct json_iter iter = json_iter(json_get(metadata, "schemas"));
+         json_next(&iter, NULL, &item);)
+        if (json_equal(json_get(item, "schema-id"), json_get(metadata, "current-schema-id")))
+            out->rest = points_hash_with(arena, out->rest, item);
     out->log = points_hash_with(arena, 0, json_get(metadata, "snapshot-log"));
     out->head = json_u64_or(json_get(refs, "main"), "snapshot-id", 0);
     out->tag = json_u64_or(json_get(refs, "tag"), "snapshot-id", 0);
