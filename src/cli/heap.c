@@ -10,6 +10,15 @@
 #include <malloc.h>
 
 enum { LOOK_CALLS = 50, WORTH_BYTES = 32 << 20, STEADY_BYTES = 1 << 20 };
+enum { FREE_END_BYTES = 8 << 20, MAPPED_BYTES_MIN = 32 << 20 };
+
+/* malloc_trim leaves the free end of a thread's heap alone, and by default that end may grow to
+ * 64 MiB. The second setting is needed because the first keeps the library from raising it. */
+void heap_limit_free_ends(void)
+{
+    (void)mallopt(M_TRIM_THRESHOLD, FREE_END_BYTES);
+    (void)mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN);
+}
 
 void heap_tend(struct heap_watch *watch)
 {

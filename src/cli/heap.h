@@ -15,5 +15,7 @@ struct heap_watch {
     uint64_t before; /* the process's own memory at the last check */
     uint64_t least;  /* the least since some was given back */
 };
+/* For a worker, before it starts its threads. */
+void heap_limit_free_ends(void);
 /* Call it ten times a second. All members but `tight_bytes` start as 0. */
 void heap_tend(struct heap_watch *watch);

@@ -244,6 +244,7 @@ static status run(struct cli *cli, const struct worker_options *options, struct 
         LOG(log, INFO, "worker.gpus.unseen",
             "hwloc finds no GPU here, so they are offered without links; --topology gives those",
             U64("gpus", options->gpus->count));
+    heap_limit_free_ends();
     TRY(worker_open(options, cli->env, log, metrics, diag, &worker));
     /* Each thread has a heap of its own, which keeps what the thread's last task has freed. */
     struct heap_watch heap = {.tight_bytes = options->memory_bytes / 4 * 3};
