@@ -2732,6 +2732,7 @@ components:
         timestamp-ms: {"type": "integer", "format": "int64"}
         operation: {"type": "string"}
         added-records: {"type": "string"}
+        pipeline: {"type": "string"}
     MissingChanges:
       "type": "object"
       description: "The number of changes in one snapshot of the table of rejected messages."
@@ -3198,12 +3199,13 @@ components:
       "type": "object"
       description: "What the task of a replica must know."
       additionalProperties: true
-      required: ["identity", "location", "serial", "loading", "promoting", "promoted"]
+      required: ["identity", "location", "serial", "loading", "first", "promoting", "promoted"]
       properties:
         identity: {"type": "string"}
         location: {"type": "string"}
         serial: {"type": "integer", "format": "int64"}
         loading: {"type": "boolean"}
+        "first": {"type": "boolean"}
         promoting: {"type": "boolean"}
         promoted: {"type": "boolean"}
         settings: {}
