@@ -135,6 +135,10 @@ def test_each_panel_shows_data(group: Group) -> None:
         group.tarn("backup", "--out", os.path.join(group.folder, "backups"), node=leader)
         faults.make_s3_table(leader, proxy)
         faults.make_table(leader, "hot")
+        for name in "source", "standby":
+            group.tarn("warehouse", "create", name, f"file://{group.folder}/{name}", node=leader)
+        group.tarn("replica", "create", "standby", f"http://127.0.0.1:{leader.api}",
+                   "--source-warehouse", "source", node=leader)
         proxy.is_busy = True
         with faults.repeated(lambda: faults.race(leader, 6), 0.3), \
                 faults.repeated(lambda: faults.set_property(leader, faults.S3_TABLE), 0.5):
