@@ -136,7 +136,7 @@ def test_each_panel_shows_data(group: Group) -> None:
         faults.make_s3_table(leader, proxy)
         faults.make_table(leader, "hot")
         for name in "source", "standby":
-            group.tarn("warehouse", "create", name, f"file://{group.folder}/{name}", node=leader)
+            group.tarn("warehouse", "create", name, node=leader)
         group.tarn("replica", "create", "standby", f"http://127.0.0.1:{leader.api}",
                    "--source-warehouse", "source", node=leader)
         proxy.is_busy = True
