@@ -43,7 +43,8 @@ status published_find_delta(struct catalog_context *context, uint32_t warehouse,
     if (out->is_in_outbox) {
         const struct catalog_delta_commit *last = &log.commits[log.commit_count - 1];
         for (size_t i = 0; i < log.commit_count; i++)
-            out->lacks_beginning |= log.commits[i].first_checkpoint > 0;
+            out->lacks_beginning |=
+                log.commits[i].first_checkpoint > 0 || log.commits[i].earlier > 0;
         out->file = delta_log_file(last->table, last->version, ".json", context->arena);
     } else if ((log.mode == DELTA_CLOSED || out->is_shared) && log.state.version >= 0) {
         while (str_ends(log.location, STR("/")))

@@ -20,7 +20,7 @@ struct published_delta {
     struct str file;   /* empty: the table has no such log */
     bool is_in_outbox; /* the file may not be written yet */
     bool is_shared;
-    bool lacks_beginning; /* The checkpoint with which a copied log begins is in the outbox too. */
+    bool lacks_beginning; /* A copy's checkpoint or earlier commits are in the outbox too. */
 };
 status published_find_delta(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                             struct published_delta *out);

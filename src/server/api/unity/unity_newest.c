@@ -42,7 +42,7 @@ status unity__find_newest(struct api_call *call)
     if (unity__is_from(self, "duckdb"))
         TRY(check_duckdb(call, &context));
     TRY(published_find_delta(&context, call->response.warehouse, call->response.object_id, newest));
-    /* The readers of a shared table get its unwritten commits in the answer, but no checkpoint. */
+    /* The readers of a shared table get its unwritten commits in the answer, but not a copy's. */
     if (newest->file.size > 0 &&
         (newest->lacks_beginning || !(newest->is_shared && newest->is_in_outbox)))
         call->door_check = newest->is_in_outbox ? DOOR_AWAITS_PUBLISHER : DOOR_ASKS_STORE;
