@@ -452,7 +452,7 @@ static status refuse_endless(struct jobs_context *context, const struct jobs_tas
     return FAIL(context->diag, COMMIT_FAILED, "the task %" PRIu64 " belongs to %s that instead",
                 task->id,
                 str_is(task->work.kind, STANDBY_KIND) ? "a replica: promote or drop"
-                                                 : "a pipeline: pause or resume");
+                                                      : "a pipeline: pause or resume");
 }
 
 status manage__task_cancel(struct manage_call *call, struct jobs_context *context)
