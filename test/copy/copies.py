@@ -50,7 +50,11 @@ class Copies(Formats):
                 for each in self.metadata(name)["snapshots"]}
 
     def lose_files(self):
-        files.remove_all(self.root)
+        """Keeps the marker. Without it the files might come back, and so a table that may borrow
+        files would hold up the deletions of later tests."""
+        for each in files.below(self.root):
+            if "/_tarn/" not in each:
+                files.remove(each)
         assert not [each for each in files.below(self.root) if "/_tarn/" not in each]
 
 
