@@ -40,47 +40,48 @@ static bool buf_grow(struct buf *buf, size_t need)
     return true;
 }
 
+static inline bool has_room(const struct buf *buf, size_t size)
+{
+    return LIKELY(buf->failed == STATUS_OK && buf->capacity - buf->size >= size);
+}
+
+static bool make_room(struct buf *buf, size_t size)
+{
+    if (buf->failed == STATUS_OK && size > SIZE_MAX / 4)
+        buf->failed = STATUS_TOO_LARGE;
+    return buf->failed == STATUS_OK && buf_grow(buf, buf->size + size);
+}
+
 char *buf_reserve(struct buf *buf, size_t size)
 {
-    if (buf->failed != STATUS_OK)
-        return NULL;
-    if (size > SIZE_MAX / 4) {
-        buf->failed = STATUS_TOO_LARGE;
-        return NULL;
-    }
-    if (buf->capacity - buf->size < size && !buf_grow(buf, buf->size + size))
-        return NULL;
-    return buf->data + buf->size;
+    return has_room(buf, size) || make_room(buf, size) ? buf->data + buf->size : NULL;
 }
 
 void buf_append(struct buf *buf, const void *data, size_t size)
 {
-    char *to = size == 0 ? NULL : buf_reserve(buf, size);
-    if (to == NULL)
+    if (size == 0 || !(has_room(buf, size) || make_room(buf, size)))
         return;
-    memcpy(to, data, size);
     buf->size += size;
-}
-
-void buf_str(struct buf *buf, struct str s)
-{
-    buf_append(buf, s.data, s.size);
+    memcpy(buf->data + buf->size - size, data, size);
 }
 
 void buf_byte(struct buf *buf, char c)
 {
-    buf_append(buf, &c, 1);
+    if (has_room(buf, 1) || make_room(buf, 1))
+        buf->data[buf->size++] = c;
 }
 
 void buf_u64(struct buf *buf, uint64_t value)
 {
-    char digits[20];
-    size_t at = sizeof(digits);
-    do {
-        digits[--at] = (char)('0' + value % 10);
-        value /= 10;
-    } while (value != 0);
-    buf_append(buf, digits + at, sizeof(digits) - at);
+    size_t size = 1;
+    for (uint64_t power = 10; size < 20 && value >= power; power *= 10)
+        size++;
+    if (!has_room(buf, size) && !make_room(buf, size))
+        return;
+    char *digits = buf->data + buf->size;
+    buf->size += size;
+    for (; size > 0; value /= 10)
+        digits[--size] = (char)('0' + value % 10);
 }
 
 void buf_i64(struct buf *buf, int64_t value)
@@ -109,13 +110,13 @@ void buf_u64le(struct buf *buf, uint64_t value)
 void buf_varint(struct buf *buf, uint64_t value)
 {
     char spare[10];
-    bool has_room = buf->failed == STATUS_OK && buf->capacity - buf->size >= sizeof(spare);
-    char *bytes = has_room ? buf->data + buf->size : spare;
+    bool fits = has_room(buf, sizeof(spare));
+    char *bytes = fits ? buf->data + buf->size : spare;
     size_t size = 0;
     for (; value >= 0x80; value >>= 7)
         bytes[size++] = (char)(unsigned char)((value & 0x7f) | 0x80);
     bytes[size++] = (char)(unsigned char)value;
-    if (has_room)
+    if (fits)
         buf->size += size;
     else
         buf_append(buf, spare, size);
@@ -123,11 +124,16 @@ void buf_varint(struct buf *buf, uint64_t value)
 
 void buf_printf(struct buf *buf, const char *format, ...)
 {
+    size_t room = buf->failed == STATUS_OK ? buf->capacity - buf->size : 0;
     va_list args;
     va_start(args, format);
-    int size = vsnprintf(NULL, 0, format, args);
+    int size = vsnprintf(room == 0 ? NULL : buf->data + buf->size, room, format, args);
     va_end(args);
     ASSERT(size >= 0);
+    if ((size_t)size < room) {
+        buf->size += (size_t)size;
+        return;
+    }
     char *to = buf_reserve(buf, (size_t)size + 1);
     if (to == NULL)
         return;
@@ -152,41 +158,6 @@ status buf_finish(const struct buf *buf, const char *what, struct diag *diag)
     return OK;
 }
 
-static const unsigned char *cursor_take(struct cursor *cursor, uint64_t size)
-{
-    if (cursor->failed || cursor_left(cursor) < size) {
-        cursor->failed = true;
-        return NULL;
-    }
-    const unsigned char *at = cursor->at;
-    cursor->at += size;
-    return at;
-}
-
-uint8_t cursor_u8(struct cursor *cursor)
-{
-    const unsigned char *at = cursor_take(cursor, 1);
-    return at == NULL ? 0 : *at;
-}
-
-uint32_t cursor_u32le(struct cursor *cursor)
-{
-    const unsigned char *at = cursor_take(cursor, 4);
-    uint32_t value = 0;
-    for (unsigned i = 0; at != NULL && i < 4; i++)
-        value |= (uint32_t)at[i] << (8 * i);
-    return value;
-}
-
-uint64_t cursor_u64le(struct cursor *cursor)
-{
-    const unsigned char *at = cursor_take(cursor, 8);
-    uint64_t value = 0;
-    for (unsigned i = 0; at != NULL && i < 8; i++)
-        value |= (uint64_t)at[i] << (8 * i);
-    return value;
-}
-
 uint64_t cursor_varint(struct cursor *cursor)
 {
     uint64_t value = 0;
@@ -204,14 +175,6 @@ uint64_t cursor_varint(struct cursor *cursor)
     cursor->at = at;
     cursor->failed = true;
     return 0;
-}
-
-struct str cursor_bytes(struct cursor *cursor, uint64_t size)
-{
-    const unsigned char *at = cursor_take(cursor, size);
-    if (at == NULL)
-        return (struct str){"", 0};
-    return (struct str){(const char *)at, (size_t)size};
 }
 
 void buf_text(struct buf *buf, struct str s)

@@ -19,7 +19,10 @@ struct buf {
 
 void buf_init(struct buf *buf, struct arena *arena, size_t max);
 void buf_append(struct buf *buf, const void *data, size_t size);
-void buf_str(struct buf *buf, struct str s);
+static inline void buf_str(struct buf *buf, struct str s)
+{
+    buf_append(buf, s.data, s.size);
+}
 void buf_byte(struct buf *buf, char c);
 void buf_u64(struct buf *buf, uint64_t value); /* decimal */
 void buf_i64(struct buf *buf, int64_t value);  /* decimal */
@@ -58,14 +61,47 @@ static inline struct cursor cursor_of(struct str s)
     return (struct cursor){at, at + s.size, false};
 }
 
-uint8_t cursor_u8(struct cursor *cursor);
-uint32_t cursor_u32le(struct cursor *cursor);
-uint64_t cursor_u64le(struct cursor *cursor);
-uint64_t cursor_varint(struct cursor *cursor);
-/* Borrowed from the input; empty when failed. */
-struct str cursor_bytes(struct cursor *cursor, uint64_t size);
-struct str cursor_text(struct cursor *cursor); /* as buf_text writes it */
 static inline size_t cursor_left(const struct cursor *cursor)
 {
     return (size_t)(cursor->end - cursor->at);
 }
+
+/* Borrowed from the input; empty when failed. */
+static inline struct str cursor_bytes(struct cursor *cursor, uint64_t size)
+{
+    if (UNLIKELY(cursor->failed || cursor_left(cursor) < size)) {
+        cursor->failed = true;
+        return (struct str){"", 0};
+    }
+    cursor->at += size;
+    return (struct str){(const char *)cursor->at - size, (size_t)size};
+}
+
+/* A little-endian number of at most 8 bytes; 0 when failed. */
+static inline uint64_t cursor_number(struct cursor *cursor, size_t size)
+{
+    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte is the lowest");
+    uint64_t value = 0;
+    struct str bytes = cursor_bytes(cursor, size);
+    if (bytes.size == size)
+        memcpy(&value, bytes.data, size);
+    return value;
+}
+
+static inline uint8_t cursor_u8(struct cursor *cursor)
+{
+    return (uint8_t)cursor_number(cursor, 1);
+}
+
+static inline uint32_t cursor_u32le(struct cursor *cursor)
+{
+    return (uint32_t)cursor_number(cursor, 4);
+}
+
+static inline uint64_t cursor_u64le(struct cursor *cursor)
+{
+    return cursor_number(cursor, 8);
+}
+
+uint64_t cursor_varint(struct cursor *cursor);
+struct str cursor_text(struct cursor *cursor); /* as buf_text writes it */

@@ -147,6 +147,17 @@ bool str_is_utf8(struct str s)
 {
     size_t i = 0;
     while (i < s.size) {
+        uint64_t word = UINT64_MAX;
+        if (s.size - i >= sizeof(word))
+            memcpy(&word, s.data + i, sizeof(word));
+        if ((word & UINT64_C(0x8080808080808080)) == 0) {
+            i += sizeof(word);
+            continue;
+        }
+        if ((unsigned char)s.data[i] < 0x80) {
+            i++;
+            continue;
+        }
         unsigned char second = i + 1 < s.size ? (unsigned char)s.data[i + 1] : 0;
         size_t length = utf8_tail((unsigned char)s.data[i], second);
         if (length == 0 || s.size - i < length)
