@@ -4,7 +4,7 @@
  */
 #include "server/plan/scan_internal.h"
 
-enum { INDEX_BYTES = 64 << 20, DELETES_BYTES_MAX = 512 << 20 };
+enum { INDEX_BYTES = 64 << 20, DELETES_BYTES_MAX = 512 << 20, TASK_BYTES = 400 };
 
 struct page {
     struct plan_scan *scan;
@@ -63,7 +63,7 @@ static status write_task(struct page *page, const struct scan_file *file)
     return OK;
 }
 
-/* The next page reads its deletes anew. So a page that began with many of them may grow as much
+/* The next page reads its deletes again. So a page that began with many of them may grow as much
  * again, or it would have only one file. */
 static bool is_full(const struct page *page)
 {
@@ -82,11 +82,23 @@ static bool is_asked_for(const struct plan_scan *scan, const struct manifest_ent
                                   entry->snapshot_id == table_scan_line(&scan->files)->snapshot_id);
 }
 
+/* A buffer that doubles would touch twice the memory. With a filter the size is not known. */
+static void reserve(const struct plan_scan *scan, struct buf *out)
+{
+    const struct plan_limits *limits = &scan->input->limits;
+    uint64_t files = u64_min(scan->files.streamed.files, limits->page_files);
+    if (scan->filter.expr->kind == SCAN_TRUE && scan->rows_enough == 0)
+        (void)buf_reserve(out,
+                          u64_min(u64_min(files * TASK_BYTES, limits->page_bytes), out->max / 2));
+}
+
 status plan__page_write(struct plan_scan *scan, struct buf *out, struct scan_position *out_next,
                         bool *out_more)
 {
     struct page page = {.scan = scan, .out = out};
     buf_init(&page.deletes, scan->input->arena, DELETES_BYTES_MAX);
+    table_scan_narrow_deletes(&scan->files);
+    reserve(scan, out);
     buf_str(out, STR("\"file-scan-tasks\":["));
     for (bool found = true; found && !is_full(&page);) {
         struct scan_file file;

@@ -46,7 +46,7 @@ static status wrong(struct diag *diag, const char *why)
     return FAIL(diag, INVALID, "an Avro file is damaged: %s", why);
 }
 
-static struct str read_bytes(struct cursor *at)
+static inline struct str read_bytes(struct cursor *at)
 {
     int64_t size = avro__read_long(at);
     if (size < 0)
@@ -57,6 +57,25 @@ static struct str read_bytes(struct cursor *at)
 /* --- skipping --- */
 
 static void skip_value(struct avro_reader *reader, const struct avro_type *type, uint32_t depth);
+
+/* Skips the pairs whose key has one byte, whose value or size has at most eight, and which end well
+ * before the block does. Returns their number. */
+static int64_t skip_usual_pairs(struct cursor *cursor, bool has_bytes, int64_t count)
+{
+    enum { PAIR_BYTES_MAX = 2 + 63 };
+    const unsigned char *at = cursor->at;
+    int64_t done = 0;
+    for (; done < count && cursor->end - at >= PAIR_BYTES_MAX && at[0] < 0x80; done++) {
+        uint64_t word;
+        memcpy(&word, at + 1, sizeof(word));
+        uint64_t ends = ~word & UINT64_C(0x8080808080808080);
+        if (has_bytes ? (word & 0x81) != 0 : ends == 0)
+            break;
+        at += 2 + (has_bytes ? at[1] / 2U : (unsigned)__builtin_ctzll(ends) / 8);
+    }
+    cursor->at = at;
+    return done;
+}
 
 /* A fast path for Iceberg's maps, which are most of the skipped data: arrays of a number with a
  * number or bytes. False: the element is something else. */
@@ -71,7 +90,10 @@ static bool skip_pairs(struct avro_reader *reader, const struct avro_type *eleme
     if ((key != AVRO_INT && key != AVRO_LONG) || (value != AVRO_LONG && value != AVRO_BYTES))
         return false;
     reader->steps -= (uint64_t)count * 3;
-    for (int64_t i = 0; i < count && !at->failed; i++) {
+    for (int64_t i = 0; !at->failed; i++) {
+        i += skip_usual_pairs(at, value == AVRO_BYTES, count - i);
+        if (i == count)
+            break;
         (void)avro__read_long(at);
         if (value == AVRO_BYTES)
             (void)read_bytes(at);
@@ -105,8 +127,8 @@ static void skip_items(struct avro_reader *reader, const struct avro_type *type,
 }
 
 /* Reads which branch of a union follows; NULL: there is no such branch. */
-static const struct avro_type *read_branch(struct avro_reader *reader, const struct avro_type *type,
-                                           size_t *out_index)
+static inline const struct avro_type *read_branch(struct avro_reader *reader,
+                                                  const struct avro_type *type, size_t *out_index)
 {
     int64_t index = avro__read_long(&reader->block);
     if (index < 0 || (uint64_t)index >= type->part_count)
@@ -131,7 +153,7 @@ static void skip_parts(struct avro_reader *reader, const struct avro_type *type,
 }
 
 /* Counts the value as a step. Too many steps or too deep nesting fail like missing bytes. */
-static bool step(struct avro_reader *reader, uint32_t depth)
+static inline bool step(struct avro_reader *reader, uint32_t depth)
 {
     if (reader->steps == 0 || depth == AVRO_DEPTH_MAX)
         reader->block.failed = true;

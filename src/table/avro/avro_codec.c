@@ -51,6 +51,8 @@ static status inflate_all(struct inflate_state *state, struct buf *out, struct d
         /* The output doubles each time, and grows in small steps near the limit. */
         bool is_small = out->size < PIECE_BYTES || out->size * 2 > out->max;
         uint32_t room = (uint32_t)(is_small ? PIECE_BYTES : out->size);
+        if (out->capacity > out->size)
+            room = (uint32_t)(out->capacity - out->size);
         char *to = buf_reserve(out, room);
         if (to == NULL)
             return finish(out, "deflate", diag);
@@ -83,6 +85,8 @@ static status unpack_deflate(struct str packed, struct arena *arena, struct buf 
     isal_inflate_init(state);
     state->next_in = input.to;
     state->avail_in = (uint32_t)packed.size;
+    /* Manifests mostly shrink to a quarter or more. So their output need not move. */
+    (void)buf_reserve(out, u64_min(u64_min(4 * packed.size, SMALL_BYTES) + PIECE_BYTES, out->max));
     return inflate_all(state, out, diag);
 }
 

@@ -5,6 +5,7 @@
 #include "table/scan/table_scan.h"
 
 enum { MANIFEST_ARENA_BYTES = 1 << 30, EXPECTED_BYTES = 32 << 20, KEPT_BYTES = 1 << 20 };
+enum { NARROW_MANIFESTS_MAX = 16 }; /* each delete file is compared with all of them */
 
 void table_scan_init(struct table_scan *scan, const struct table_scan_options *options,
                      struct arena *arena, struct diag *diag)
@@ -262,6 +263,23 @@ bool table_scan_tell(const struct table_scan *scan, struct scan_position *out)
 
 /* --- deletes (S2) --- */
 
+static bool may_have(const struct scan_manifest *manifest, const struct scan_file *file)
+{
+    return manifest->spec == file->spec &&
+           scan_ranges_may_have(file->spec, manifest->ranges, manifest->range_count, file->slots);
+}
+
+/* S4 */
+static bool is_for_other_pages(const struct table_scan *scan, const struct scan_file *delete)
+{
+    if (!scan->narrows_deletes || !delete->spec->is_partitioned)
+        return false;
+    for (size_t i = 0; i < scan->streamed.count; i++)
+        if (may_have(&scan->streamed.items[i], delete))
+            return false;
+    return true;
+}
+
 static status index_entries(struct table_scan *scan, struct scan_entries *entries,
                             struct arena *scratch)
 {
@@ -273,7 +291,7 @@ static status index_entries(struct table_scan *scan, struct scan_entries *entrie
         TRY(scan_entries_next(entries, scan->diag, &file, &found));
         if (!found)
             return OK;
-        if (file.entry.content != MANIFEST_FILE_DATA)
+        if (file.entry.content != MANIFEST_FILE_DATA && !is_for_other_pages(scan, &file))
             TRY(wants_delete(scan, &file, scratch, &wanted));
         if (!wanted)
             continue;
@@ -311,24 +329,39 @@ status table_scan_read_deletes(struct table_scan *scan)
     return OK;
 }
 
-static bool may_apply(const struct scan_manifest *deletes, const struct scan_file *data)
+/* S4. The summaries of a manifest were wrong, so deletes may have been left out wrongly. */
+static void forget_deletes(struct table_scan *scan)
 {
-    return !deletes->spec->is_partitioned ||
-           (deletes->spec == data->spec &&
-            scan_ranges_may_have(data->spec, deletes->ranges, deletes->range_count, data->slots));
+    scan->narrows_deletes = false;
+    scan->index = (struct scan_deletes){.arena = scan->arena};
+    scan->matched = (struct scan_partitions){.arena = scan->arena};
+    scan->unread_deletes = scan->deletes.count;
+    for (size_t i = 0; i < scan->deletes.count; i++)
+        scan->deletes.items[i].is_read = false;
 }
 
 static status read_deletes_of(struct table_scan *scan, const struct scan_file *file)
 {
     struct scan_partition *partition;
-    if (scan->unread_deletes == 0 || scan_partitions_find(&scan->matched, file->partition) != NULL)
+    if ((scan->unread_deletes == 0 && !scan->narrows_deletes) ||
+        scan_partitions_find(&scan->matched, file->partition) != NULL)
         return OK;
+    if (scan->narrows_deletes && !may_have(&scan->streamed.items[scan->at], file))
+        forget_deletes(scan);
     if (scan->deletes.files <= TABLE_SCAN_FEW_DELETES)
         return table_scan_read_deletes(scan);
-    for (size_t i = 0; i < scan->deletes.count; i++)
-        if (!scan->deletes.items[i].is_read && may_apply(&scan->deletes.items[i], file))
-            TRY(index_manifest(scan, &scan->deletes.items[i]));
+    for (size_t i = 0; i < scan->deletes.count; i++) {
+        struct scan_manifest *deletes = &scan->deletes.items[i];
+        if (!deletes->is_read && (!deletes->spec->is_partitioned || may_have(deletes, file)))
+            TRY(index_manifest(scan, deletes));
+    }
     return scan_partitions_add(&scan->matched, file, scan->diag, &partition);
+}
+
+void table_scan_narrow_deletes(struct table_scan *scan)
+{
+    scan->narrows_deletes = scan->deletes.files > TABLE_SCAN_FEW_DELETES &&
+                            scan->streamed.count <= NARROW_MANIFESTS_MAX;
 }
 
 status table_scan_deletes(struct table_scan *scan, const struct scan_file *file,

@@ -13,6 +13,8 @@
  * S2  A delete manifest is read when the first data file of a partition that it may list needs its
  *     deletes. Deletes of a spec without partitions may apply to any data, and are never left out.
  * S3  Memory: one data manifest, a line for each manifest, and the delete manifests that were read.
+ * S4  A scan of few data manifests may leave out the deletes of partitions that their summaries
+ *     rule out. If a data file then contradicts its summaries, the deletes are read again, in full.
  */
 #include "table/iceberg/snapshot_write.h"
 #include "table/scan/deletes.h"
@@ -71,6 +73,7 @@ struct table_scan {
     struct arena open_arena;
     struct scan_partitions matched; /* their deletes are in the index */
     size_t unread_deletes;          /* manifests */
+    bool narrows_deletes;
     struct hash128 residual_of;
     const struct scan_expr *residual;
 };
@@ -98,6 +101,8 @@ bool table_scan_tell(const struct table_scan *scan, struct scan_position *out);
 /* Calls `take` for each delete file of this data file (S2). */
 status table_scan_deletes(struct table_scan *scan, const struct scan_file *file,
                           scan_take_delete *take, void *context);
+/* For one page of a plan (S4), after the last table_scan_add. */
+void table_scan_narrow_deletes(struct table_scan *scan);
 /* Indexes all delete files now. */
 status table_scan_read_deletes(struct table_scan *scan);
 

@@ -44,7 +44,7 @@ static struct world {
     struct manifest_file lines[MANIFESTS];
     struct str bytes[MANIFESTS];
     struct model files[FILES];
-    size_t file_count, data_count, reads;
+    size_t file_count, data_count, reads, kept;
 } w;
 
 static uint64_t number_of(struct str path)
@@ -137,6 +137,7 @@ static status keep(void *context, const struct scan_file *file, struct scan_dele
                    struct diag *diag)
 {
     (void)context, (void)diag;
+    w.kept++;
     delete->user = &w.files[number_of(file->entry.path)];
     return OK;
 }
@@ -210,6 +211,45 @@ static void pages_read_only_the_deletes_of_their_partitions(void **state)
     assert_in_range(w.reads, 2 * pages, 5 * pages);
 }
 
+/* Scans one data manifest as a page does. Returns the number of deletes that were indexed. */
+static size_t scan_narrowly(const struct manifest_file *data)
+{
+    const struct table_scan_options options = options_of();
+    struct table_scan scan;
+    struct scan_file file;
+    size_t count = 0;
+    bool has = false;
+    w.kept = 0;
+    table_scan_init(&scan, &options, &w.arena, NULL);
+    assert_true(is_ok(table_scan_add(&scan, data, 0)));
+    for (size_t i = MANIFESTS / 2; i < MANIFESTS; i++) {
+        struct manifest_file line = w.lines[i];
+        line.partitions.found = false; /* so each may list any partition */
+        assert_true(is_ok(table_scan_add(&scan, &line, i)));
+    }
+    table_scan_narrow_deletes(&scan);
+    for (; is_ok(table_scan_next(&scan, &file, &has)) && has; count++) {
+        struct found found = {number_of(file.entry.path), 0};
+        assert_true(is_ok(table_scan_deletes(&scan, &file, take, &found)));
+        for (size_t i = w.data_count; i < w.file_count; i++)
+            found.count -= applies(&w.files[i], found.data);
+        assert_int_equal(found.count, 0);
+    }
+    assert_int_equal(count, DATA_EACH);
+    table_scan_deinit(&scan);
+    return w.kept;
+}
+
+static void a_page_indexes_only_the_deletes_of_its_manifests(void **state)
+{
+    struct manifest_file lying = w.lines[3];
+    (void)state;
+    assert_in_range(scan_narrowly(&w.lines[3]), DATA_EACH + 1, DATA_EACH + DELETES_EACH);
+    assert_in_range(scan_narrowly(&w.lines[7]), DATA_EACH + 1, DATA_EACH + DELETES_EACH);
+    lying.partitions = w.lines[4].partitions;
+    assert_int_equal(scan_narrowly(&lying), w.file_count - w.data_count);
+}
+
 static void a_filter_prunes_both_kinds_of_manifests(void **state)
 {
     struct scan_binder binder = {.arena = &w.arena, .schema = w.table->schema};
@@ -272,6 +312,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_read_only_the_deletes_of_their_partitions),
+        cmocka_unit_test(a_page_indexes_only_the_deletes_of_its_manifests),
         cmocka_unit_test(a_filter_prunes_both_kinds_of_manifests),
         cmocka_unit_test(a_set_of_partitions_survives_as_text)};
     int failed = cmocka_run_group_tests(tests, setup, NULL);
