@@ -2,12 +2,13 @@
 /*
  * parquet_fuzz.c - any bytes as the end of a Parquet file of a size that they choose: opened, or
  * refused; what was opened is written again and read with the same result, described, spliced
- * with itself, cut, judged for GPUs, relabelled, and given an offset index.
+ * with itself, cut, judged for GPUs, relabelled, given an offset index, and regrouped.
  */
 #include "table/parquet/gpu_layout.h"
 #include "table/parquet/metrics.h"
 #include "table/parquet/move.h"
 #include "table/parquet/offset_index.h"
+#include "table/parquet/regroup.h"
 #include "table/parquet/relabel.h"
 #include "table/parquet/splice.h"
 
@@ -105,6 +106,43 @@ static void add_index(struct arena *arena, struct parquet_file *file)
     ASSERT(!is_ok(result) || again.rows == file->rows);
 }
 
+struct bytes_source {
+    struct parquet_source source;
+    struct parquet_file *file;
+};
+
+static status read_chunk(struct parquet_source *self, uint64_t offset, size_t size,
+                         struct arena *arena, struct diag *diag, struct str *out)
+{
+    char *bytes = arena_alloc(arena, size);
+    *out = (struct str){bytes, size};
+    return bytes == NULL ? NO_MEMORY(diag)
+                         : read_bytes(CONTAINER_OF(self, struct bytes_source, source)->file,
+                                      (int64_t)offset, bytes, size, diag);
+}
+
+static status count_bytes(void *context, struct str bytes, struct diag *diag)
+{
+    (void)diag;
+    *(int64_t *)context += (int64_t)bytes.size;
+    return OK;
+}
+
+static void regroup(struct arena *arena, struct parquet_file *file)
+{
+    struct bytes_source source = {{read_chunk, (uint64_t)file->size_bytes}, file};
+    struct parquet_file made;
+    int64_t bytes = 0;
+    if (file->row_group_count == 0 || file->row_groups[0].rows == 0 ||
+        file->row_groups[0].rows > 1 << 16)
+        return;
+    const struct regroup_input inputs[] = {{file, 0, &source.source}, {file, 0, &source.source}};
+    const struct regroup work = {inputs, COUNTOF(inputs), {256, 50, 512, 8 << 20},
+                                 1,      count_bytes,     &bytes};
+    if (is_ok(regroup_write(&work, arena, NULL, &made)))
+        ASSERT(made.rows == 2 * file->row_groups[0].rows && made.row_groups[0].size_bytes == bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena arena;
@@ -124,6 +162,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         splice(&arena, &file);
         cut(&arena, &file);
         add_index(&arena, &file);
+        regroup(&arena, &file);
     }
     arena_deinit(&arena);
     return 0;

@@ -109,6 +109,11 @@ static status split_first(struct parquet_cells *cells, const struct thrift_value
     TRY(count_of(about, diag, &out->count));
     TRY(unpack(cells->codec, packed, thrift_int(header, HEADER_PLAIN_BYTES, -1), &cells->page, diag,
                &plain));
+    if ((cells->leaf->definition > 0 &&
+         thrift_int(about, DATA_PAGE_DEFINITION_ENCODING, ENCODING_RLE) != ENCODING_RLE) ||
+        (cells->leaf->repetition > 0 &&
+         thrift_int(about, DATA_PAGE_REPETITION_ENCODING, ENCODING_RLE) != ENCODING_RLE))
+        return FAIL(diag, UNSUPPORTED, "cannot decode Parquet levels that are not encoded as RLE");
     struct cursor cursor = cursor_of(plain);
     if (cells->leaf->repetition > 0)
         out->repetitions = cursor_bytes(&cursor, cursor_u32le(&cursor));
@@ -116,6 +121,8 @@ static status split_first(struct parquet_cells *cells, const struct thrift_value
         out->definitions = cursor_bytes(&cursor, cursor_u32le(&cursor));
     out->encoding = thrift_int(about, DATA_PAGE_ENCODING, -1);
     out->values = cursor_bytes(&cursor, cursor_left(&cursor));
+    cells->packed = out->encoding == ENCODING_PLAIN ? packed : STR("");
+    cells->plain_bytes = plain.size;
     return cursor.failed ? damaged(diag, "a page is shorter than its levels") : OK;
 }
 
@@ -174,7 +181,7 @@ static status read_page(struct parquet_cells *cells, struct diag *diag)
     struct page page = {.count = 0};
     size_t used = 0;
     arena_rewind(&cells->page, PAGE_KEPT_BYTES);
-    cells->at = cells->count = cells->value_at = 0;
+    cells->at = cells->count = cells->value_at = cells->packed.size = 0;
     TRY(thrift_read(&cells->page, cells->chunk, diag, &header, &used));
     uint64_t size = (uint64_t)thrift_int(&header, HEADER_PACKED_BYTES, -1);
     if (size > cells->chunk.size - used)
@@ -207,6 +214,12 @@ status parquet_cells_next(struct parquet_cells *cells, struct diag *diag)
     if (cells->definition == cells->leaf->definition)
         cells->value = cells->values.items[cells->value_at++];
     return OK;
+}
+
+status parquet_cells_next_page(struct parquet_cells *cells, struct diag *diag)
+{
+    cells->at = cells->count;
+    return parquet_cells_next(cells, diag);
 }
 
 status parquet_cells_open(const struct parquet_file *file, size_t row_group,

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * cells.h - reads the cells of one column chunk, a page at a time. It serves the Parquet files that
- * are a table's metadata: Delta's checkpoints, and position deletes. Of data files, only
- * checks and Bloom filters read single columns.
+ * cells.h - reads the cells of one column chunk, a page at a time. It serves Delta's checkpoints,
+ * position deletes, Bloom filters, checks of single columns, and regroup.h.
  *
  * Memory: the chunk as stored, and one page.
  */
@@ -41,9 +40,15 @@ struct parquet_cells {
     struct str chunk;
     struct arena *arena;
     struct arena page;
-    struct parquet_values dictionary, values;
+    struct parquet_values dictionary;
+    size_t at, value_at;
+
+    /* The page of the present cell. */
+    size_t count;
     uint8_t *definitions, *repetitions;
-    size_t at, count, value_at;
+    struct parquet_values values; /* without the nulls */
+    struct str packed;            /* as stored, if it is of version 1 and plain; else empty */
+    size_t plain_bytes;           /* of `packed` */
 };
 /* Reads the chunk into the arena, and its first cell. Close `out` also after a failure. */
 status parquet_cells_open(const struct parquet_file *file, size_t row_group,
@@ -51,6 +56,8 @@ status parquet_cells_open(const struct parquet_file *file, size_t row_group,
                           struct arena *arena, struct diag *diag, struct parquet_cells *out);
 /* INVALID, also after the end. UNSUPPORTED: an encoding or codec. TOO_LARGE, NOMEM. */
 status parquet_cells_next(struct parquet_cells *cells, struct diag *diag);
+/* Goes to the first cell of the next page. Fails like parquet_cells_next. */
+status parquet_cells_next_page(struct parquet_cells *cells, struct diag *diag);
 /* Zeros may be closed, too. */
 void parquet_cells_close(struct parquet_cells *cells);
 

@@ -8,7 +8,7 @@
  */
 #include "table/parquet/dictionary.h"
 
-enum { ENTRIES_MAX = 1 << 14, BYTES_MAX = 1 << 19, SLOTS_MIN = 16, PROBES_MAX = 64 };
+enum { SMALL_ENTRIES = 1 << 14, SMALL_BYTES = 1 << 19, SLOTS_MIN = 16, PROBES_MAX = 64 };
 static const uint64_t ODD = UINT64_C(0x9e3779b97f4a7c15);
 
 struct slot {
@@ -67,8 +67,9 @@ static bool grow(struct parquet_writer *writer, struct dictionary *dictionary)
 static bool add(struct parquet_writer *writer, struct dictionary *dictionary, struct slot *slot,
                 uint64_t key, struct str value)
 {
-    ASSERT(slot->number == 0 && dictionary->count < ENTRIES_MAX);
-    if (dictionary->entries.size + value.size > BYTES_MAX)
+    size_t bytes_max = dictionary->bytes_max > 0 ? dictionary->bytes_max : SMALL_BYTES;
+    ASSERT(slot->number == 0 && dictionary->count < DICTIONARY_ENTRIES_MAX);
+    if (dictionary->entries.size + value.size > bytes_max)
         return false;
     *slot = (struct slot){key, (uint32_t)dictionary->entries.size, ++dictionary->count};
     parquet_bytes_add(writer, &dictionary->entries, value.data, value.size);
@@ -84,10 +85,12 @@ static inline bool has_entry(const struct dictionary *dictionary, size_t offset,
 }
 
 static bool encode(struct parquet_writer *writer, struct dictionary *dictionary, uint32_t width,
-                   const char *at, size_t count, uint16_t *out)
+                   const char *at, size_t count, uint32_t *out)
 {
     /* A page pays if at most half of its values are new. */
-    size_t count_max = u64_min(ENTRIES_MAX, dictionary->count + count / 2);
+    size_t count_max = dictionary->count_max > 0
+                           ? dictionary->count_max
+                           : u64_min(SMALL_ENTRIES, dictionary->count + count / 2);
     for (size_t i = 0; i < count; i++) {
         struct slot *slots = (void *)dictionary->slots.data;
         size_t slot_count = dictionary->slots.capacity / sizeof(*slots);
@@ -111,19 +114,20 @@ static bool encode(struct parquet_writer *writer, struct dictionary *dictionary,
                 return false;
             number = dictionary->count;
         }
-        out[i] = (uint16_t)(number - 1);
+        out[i] = number - 1;
         at += value.size;
     }
     return true;
 }
 
 bool dictionary_encode(struct parquet_writer *writer, struct dictionary *dictionary, uint32_t width,
-                       const char *values, size_t count, uint16_t *out)
+                       const char *values, size_t count, uint32_t *out)
 {
     struct dictionary before = *dictionary;
     ASSERT(width == 0 || width == 4 || width == 8);
     /* Like Java's writer, this one begins no dictionary after a page of nulls. */
-    if ((before.count > 0 || (count > 1 && grow(writer, dictionary))) &&
+    size_t count_min = dictionary->count_max > 0 ? 1 : 2;
+    if ((before.count > 0 || (count >= count_min && grow(writer, dictionary))) &&
         encode(writer, dictionary, width, values, count, out))
         return true;
     dictionary->count = before.count;

@@ -157,6 +157,34 @@ static const struct parquet_field *add_field(struct maker *maker, const struct p
     return next;
 }
 
+/* The type says only how the bounds of a leaf are written. */
+static enum schema_type type_of(const struct parquet_column *column)
+{
+    if (bound_is_real(column))
+        return SCHEMA_DOUBLE;
+    return column->logical == PARQUET_STRING ? SCHEMA_STRING : SCHEMA_BINARY;
+}
+
+/* Like add_field, for the next element of the schema that is kept. parquet_open has checked it. */
+static void add_kept(struct maker *maker, struct thrift_value *path, size_t depth)
+{
+    const struct parquet_file *like = maker->content->like;
+    const struct thrift_value *element =
+        &thrift_field(&like->footer, FILE_SCHEMA, THRIFT_LIST)->parts[maker->element_count];
+    int64_t children = thrift_int(element, SCHEMA_CHILDREN, 0);
+    if (maker->element_count > 0)
+        path[depth++] = thrift_of_str(0, thrift_str(element, SCHEMA_NAME));
+    maker->elements[maker->element_count++] = *element;
+    if (children == 0 && depth > 0) {
+        maker->leaves[maker->leaf_count] =
+            (struct leaf){type_of(&like->columns[maker->leaf_count]),
+                          keep(maker, thrift_of_list(META_PATH, THRIFT_BINARY, path, depth))};
+        maker->leaf_count++;
+    }
+    for (int64_t i = 0; i < children; i++)
+        add_kept(maker, path, depth);
+}
+
 /* --- row groups --- */
 
 /* `parts` is a Statistics, by field number. */
@@ -356,16 +384,22 @@ status parquet_make(struct arena *arena, const struct parquet_content *content, 
                     struct parquet_made *out)
 {
     struct thrift_value path[PARQUET_DEPTH_MAX];
+    size_t count = content->like == NULL
+                       ? content->field_count
+                       : thrift_field(&content->like->footer, FILE_SCHEMA, THRIFT_LIST)->count;
     struct maker maker = {.arena = arena,
                           .content = content,
-                          .elements =
-                              ARENA_ARRAY(arena, struct thrift_value, 2 * content->field_count),
-                          .leaves = ARENA_ARRAY(arena, struct leaf, content->field_count)};
+                          .elements = ARENA_ARRAY(arena, struct thrift_value, 2 * count),
+                          .leaves = ARENA_ARRAY(arena, struct leaf, count)};
     if (maker.elements == NULL || maker.leaves == NULL)
         return FAIL(diag, NOMEM, "could not write the schema of a Parquet file");
-    const struct parquet_field *end = add_field(&maker, content->fields, path, 0);
-    ASSERT(end == content->fields + content->field_count);
-    ASSERT(maker.element_count <= 2 * content->field_count);
+    if (content->like != NULL) {
+        add_kept(&maker, path, 0);
+    } else {
+        const struct parquet_field *end = add_field(&maker, content->fields, path, 0);
+        ASSERT(end == content->fields + count);
+    }
+    ASSERT(maker.element_count <= 2 * count);
     if (!add_groups_and_tail(&maker))
         return FAIL(diag, NOMEM, "could not write the footer of a Parquet file");
     *out = maker.made;

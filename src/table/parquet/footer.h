@@ -24,6 +24,7 @@ struct parquet_content {
     const struct parquet_group *groups;
     size_t group_count;
     enum parquet_codec codec;
+    const struct parquet_file *like; /* in place of the fields: a file whose schema is kept */
 };
 struct parquet_made {
     struct str *pieces; /* the file's bytes; the last piece is the tail for parquet_open */

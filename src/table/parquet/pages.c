@@ -214,22 +214,21 @@ static void bound_values(struct parquet_writer *writer, struct parquet_pages *pa
 
 /* --- writing --- */
 
-static struct parquet_page *make_page(struct parquet_writer *writer, struct str plain, int kind,
-                                      size_t count, int encoding)
+static struct parquet_page *make_page(struct parquet_writer *writer, struct str packed,
+                                      size_t plain_bytes, int kind, size_t count, int encoding)
 {
-    struct str packed = parquet_pack(writer, plain);
     struct thrift_value about[] = {
         thrift_of_int(1, THRIFT_I32, (int64_t)count), thrift_of_int(2, THRIFT_I32, encoding),
         thrift_of_int(3, THRIFT_I32, ENCODING_RLE), thrift_of_int(4, THRIFT_I32, ENCODING_RLE)};
     struct thrift_value fields[] = {
-        thrift_of_int(1, THRIFT_I32, kind), thrift_of_int(2, THRIFT_I32, (int64_t)plain.size),
+        thrift_of_int(1, THRIFT_I32, kind), thrift_of_int(2, THRIFT_I32, (int64_t)plain_bytes),
         thrift_of_int(3, THRIFT_I32, (int64_t)packed.size),
         kind == PAGE_DATA ? thrift_of_struct(5, about, 4) : thrift_of_struct(7, about, 2)};
     struct thrift_value root = thrift_of_struct(0, fields, COUNTOF(fields));
     char room[HEADER_BYTES_MAX];
     struct buf header = {.data = room, .capacity = sizeof(room), .max = sizeof(room)};
     thrift_write(&header, &root);
-    ASSERT(header.failed == STATUS_OK && plain.size < INT32_MAX / 2);
+    ASSERT(header.failed == STATUS_OK && plain_bytes < INT32_MAX / 2);
     struct parquet_page *page =
         writer->allocator.alloc(&writer->allocator, sizeof(*page) + header.size + packed.size);
     if (page == NULL)
@@ -237,7 +236,7 @@ static struct parquet_page *make_page(struct parquet_writer *writer, struct str 
     *page = (struct parquet_page){.cell_count = (uint32_t)count,
                                   .header_bytes = (uint32_t)header.size,
                                   .packed_bytes = (uint32_t)packed.size,
-                                  .plain_bytes = (uint32_t)plain.size,
+                                  .plain_bytes = (uint32_t)plain_bytes,
                                   .has_indexes = encoding == ENCODING_DICTIONARY};
     memcpy(page->data, room, header.size);
     memcpy(page->data + header.size, packed.data, packed.size);
@@ -246,7 +245,7 @@ static struct parquet_page *make_page(struct parquet_writer *writer, struct str 
 
 /* `which` is 0 for definition levels, 1 for repetition levels. */
 static char *write_levels(const struct parquet_pages *pages, size_t which, uint8_t max,
-                          uint16_t *numbers, char *to)
+                          uint32_t *numbers, char *to)
 {
     const uint8_t *levels = (const uint8_t *)pages->levels.data;
     size_t count = pages->levels.size / 2;
@@ -291,7 +290,7 @@ static uint32_t count_rows(const struct parquet_pages *pages)
 }
 
 static char *write_values(struct parquet_writer *writer, struct parquet_pages *pages, size_t count,
-                          uint16_t *numbers, char *to)
+                          uint32_t *numbers, char *to)
 {
     struct str values = parquet_bytes_view(&pages->values);
     struct dictionary *dictionary = &pages->dictionary;
@@ -319,14 +318,28 @@ static char *write_values(struct parquet_writer *writer, struct parquet_pages *p
     return to + (count + 7) / 8;
 }
 
+/* The page has the waiting cells. NULL: the writer has failed. */
+static void add_page(struct parquet_pages *pages, struct parquet_page *page, size_t value_count)
+{
+    if (page == NULL)
+        return;
+    page->row_count = count_rows(pages);
+    *(pages->last == NULL ? &pages->first : &pages->last->next) = page;
+    pages->last = page;
+    pages->size_bytes += page->header_bytes + page->packed_bytes;
+    pages->cell_count += page->cell_count;
+    pages->nulls += (int64_t)(page->cell_count - value_count);
+    pages->levels.size = pages->values.size = 0;
+}
+
 void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *pages)
 {
     size_t count = pages->levels.size / 2;
     size_t room = 3 * rle_bytes_max(count, RLE_WIDTH_MAX) + pages->values.size;
     if (count == 0 || writer->failed || !parquet_bytes_room(writer, &writer->plain, room) ||
-        !parquet_bytes_room(writer, &writer->numbers, count * sizeof(uint16_t)))
+        !parquet_bytes_room(writer, &writer->numbers, count * sizeof(uint32_t)))
         return;
-    uint16_t *numbers = (void *)writer->numbers.data;
+    uint32_t *numbers = (void *)writer->numbers.data;
     size_t value_count = count_values(pages);
     ASSERT(value_count <= count);
     char *to = write_levels(pages, 1, pages->shape.repetition_max, numbers, writer->plain.data);
@@ -334,17 +347,22 @@ void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *page
     to = write_values(writer, pages, value_count, numbers, to);
     struct str plain = {writer->plain.data, (size_t)(to - writer->plain.data)};
     ASSERT(plain.size <= room);
-    struct parquet_page *page = make_page(writer, plain, PAGE_DATA, count,
-                                          pages->is_plain ? ENCODING_PLAIN : ENCODING_DICTIONARY);
-    if (page == NULL)
+    int encoding = pages->is_plain ? ENCODING_PLAIN : ENCODING_DICTIONARY;
+    add_page(pages,
+             make_page(writer, parquet_pack(writer, plain), plain.size, PAGE_DATA, count, encoding),
+             value_count);
+}
+
+void parquet_pages_end_as(struct parquet_writer *writer, struct parquet_pages *pages,
+                          struct str packed, size_t plain_bytes)
+{
+    size_t count = pages->levels.size / 2;
+    ASSERT(pages->is_plain);
+    if (count == 0 || writer->failed)
         return;
-    page->row_count = count_rows(pages);
-    *(pages->last == NULL ? &pages->first : &pages->last->next) = page;
-    pages->last = page;
-    pages->size_bytes += page->header_bytes + page->packed_bytes;
-    pages->cell_count += (int64_t)count;
-    pages->nulls += (int64_t)(count - value_count);
-    pages->levels.size = pages->values.size = 0;
+    bound_values(writer, pages, parquet_bytes_view(&pages->values));
+    add_page(pages, make_page(writer, packed, plain_bytes, PAGE_DATA, count, ENCODING_PLAIN),
+             count_values(pages));
 }
 
 void parquet_pages_copy(struct parquet_writer *writer, struct parquet_pages *pages,
@@ -364,8 +382,9 @@ void parquet_pages_close(struct parquet_writer *writer, struct parquet_pages *pa
     parquet_bytes_free(writer, &pages->dictionary.slots);
     if (pages->dictionary.count == 0 || pages->dictionary_page != NULL || writer->failed)
         return;
+    struct str entries = parquet_bytes_view(&pages->dictionary.entries);
     struct parquet_page *page =
-        make_page(writer, parquet_bytes_view(&pages->dictionary.entries), PAGE_DICTIONARY,
+        make_page(writer, parquet_pack(writer, entries), entries.size, PAGE_DICTIONARY,
                   pages->dictionary.count, ENCODING_DICTIONARY);
     pages->dictionary_page = page;
     pages->size_bytes += page == NULL ? 0 : page->header_bytes + page->packed_bytes;
@@ -392,7 +411,7 @@ static void read_waiting(const struct parquet_pages *pages, struct parquet_cell 
     }
 }
 
-static void read_levels(struct cursor *page, uint8_t max, uint16_t *numbers, size_t count)
+static void read_levels(struct cursor *page, uint8_t max, uint32_t *numbers, size_t count)
 {
     if (max == 0)
         memset(numbers, 0, count * sizeof(*numbers));
@@ -408,12 +427,12 @@ static bool read_page(struct parquet_writer *writer, const struct parquet_pages 
     size_t count = page->cell_count, value_count = 0;
     size_t entry_count = page->has_indexes ? pages->dictionary.count : 0;
     char *plain = arena_alloc(arena, page->plain_bytes);
-    if (plain == NULL || !parquet_bytes_room(writer, &writer->numbers, count * sizeof(uint16_t)) ||
+    if (plain == NULL || !parquet_bytes_room(writer, &writer->numbers, count * sizeof(uint32_t)) ||
         !parquet_bytes_room(writer, &writer->plain, entry_count * sizeof(struct str)) ||
         !parquet_unpack(writer, (struct str){page->data + page->header_bytes, page->packed_bytes},
                         plain, page->plain_bytes))
         return false;
-    uint16_t *numbers = (void *)writer->numbers.data;
+    uint32_t *numbers = (void *)writer->numbers.data;
     struct str *entries = (void *)writer->plain.data;
     struct cursor rest = cursor_of((struct str){plain, page->plain_bytes});
     read_levels(&rest, shape.repetition_max, numbers, count);

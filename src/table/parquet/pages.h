@@ -108,6 +108,10 @@ static TN_INLINE void parquet_pages_add(struct parquet_writer *writer, struct pa
 }
 /* Makes a page of the waiting cells, if there are any. */
 void parquet_pages_end(struct parquet_writer *writer, struct parquet_pages *pages);
+/* The same for a chunk without a dictionary, if the caller has that page compressed already: of
+ * version 1, in the plain encoding, and with the writer's codec. */
+void parquet_pages_end_as(struct parquet_writer *writer, struct parquet_pages *pages,
+                          struct str packed, size_t plain_bytes);
 /* Adds a cell, and before a row's first cell ends a page that is large enough. */
 void parquet_pages_copy(struct parquet_writer *writer, struct parquet_pages *pages,
                         const struct parquet_cell *cell);

@@ -19,40 +19,39 @@ size_t rle_bytes_max(size_t count, uint32_t width)
     return (count / GROUP + 1) * (width + 2) + 32;
 }
 
-char *rle_write_run(uint16_t number, size_t count, uint32_t width, char *to)
+char *rle_write_run(uint32_t number, size_t count, uint32_t width, char *to)
 {
     ASSERT(count > 0 && width <= RLE_WIDTH_MAX);
     size_t header = count << 1;
     for (; header > 127; header >>= 7)
         *to++ = (char)(header | 128);
     *to++ = (char)header;
-    *to++ = (char)number;
-    if (width > 8)
-        *to++ = (char)(number >> 8);
+    for (uint32_t shift = 0; shift < width; shift += 8)
+        *to++ = (char)(number >> shift);
     return to;
 }
 
-/* Writes 16 bytes, of which `width` count. */
-static void write_group(const uint16_t *numbers, uint32_t width, char *to)
+/* Writes up to 32 bytes, of which `width` count. Two numbers and the rest of a byte fit a word. */
+static void write_group(const uint32_t *numbers, uint32_t width, char *to)
 {
-    uint64_t halves[2] = {0, 0};
-    for (uint32_t i = 0; i < GROUP / 2; i++) {
-        halves[0] |= (uint64_t)numbers[i] << (i * width);
-        halves[1] |= (uint64_t)numbers[i + GROUP / 2] << (i * width);
+    uint64_t word = 0;
+    uint32_t held = 0;
+    for (uint32_t i = 0; i < GROUP; i += 2) {
+        word |= ((uint64_t)numbers[i + 1] << width | numbers[i]) << held;
+        held += 2 * width;
+        memcpy(to, &word, sizeof(word));
+        to += held / 8;
+        word >>= held / 8 * 8;
+        held %= 8;
     }
-    if (width < RLE_WIDTH_MAX) {
-        halves[0] |= halves[1] << (4 * width);
-        halves[1] >>= 64 - 4 * width;
-    }
-    memcpy(to, halves, sizeof(halves));
 }
 
-static bool begins_run(const uint16_t *numbers, size_t left)
+static bool begins_run(const uint32_t *numbers, size_t left)
 {
     return left >= GROUP && memcmp(numbers, numbers + 1, (GROUP - 1) * sizeof(*numbers)) == 0;
 }
 
-char *rle_write(const uint16_t *numbers, size_t count, uint32_t width, char *to)
+char *rle_write(const uint32_t *numbers, size_t count, uint32_t width, char *to)
 {
     ASSERT(width >= 1 && width <= RLE_WIDTH_MAX);
     for (size_t at = 0; at < count;) {
@@ -67,7 +66,7 @@ char *rle_write(const uint16_t *numbers, size_t count, uint32_t width, char *to)
         char *header = to++;
         uint32_t groups = 0;
         do {
-            uint16_t last[GROUP] = {0};
+            uint32_t last[GROUP] = {0};
             if (count - at < GROUP)
                 memcpy(last, numbers + at, (count - at) * sizeof(*numbers));
             write_group(count - at < GROUP ? last : numbers + at, width, to);
@@ -79,7 +78,7 @@ char *rle_write(const uint16_t *numbers, size_t count, uint32_t width, char *to)
     return to;
 }
 
-void rle_read(struct str bytes, uint32_t width, uint16_t *out, size_t count)
+void rle_read(struct str bytes, uint32_t width, uint32_t *out, size_t count)
 {
     ASSERT(width >= 1 && width <= RLE_WIDTH_MAX);
     struct cursor cursor = cursor_of(bytes);
@@ -93,7 +92,7 @@ void rle_read(struct str bytes, uint32_t width, uint16_t *out, size_t count)
         for (; at < end; at++) {
             for (; held < width; held += 8)
                 bits |= (uint32_t)(unsigned char)*part.data++ << held;
-            out[at] = (uint16_t)(bits & ((1U << width) - 1));
+            out[at] = bits & ((1U << width) - 1);
             if (!is_run) {
                 bits >>= width;
                 held -= width;

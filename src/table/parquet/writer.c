@@ -12,7 +12,8 @@ enum { CAPACITY_MIN = 24 };
 static void *counted_alloc(struct allocator *self, size_t size)
 {
     struct parquet_writer *writer = CONTAINER_OF(self, struct parquet_writer, allocator);
-    void *memory = writer->heap->alloc(writer->heap, size);
+    bool fits = size <= writer->memory_bytes_max - writer->memory_bytes;
+    void *memory = fits ? writer->heap->alloc(writer->heap, size) : NULL;
     writer->memory_bytes += memory == NULL ? 0 : size;
     writer->failed |= memory == NULL;
     return memory;
@@ -28,6 +29,7 @@ void parquet_writer_init(struct parquet_writer *writer, struct allocator *heap,
 {
     *writer = (struct parquet_writer){.allocator = {counted_alloc, counted_release},
                                       .heap = heap,
+                                      .memory_bytes_max = UINT64_MAX,
                                       .codec = codec,
                                       .level = level,
                                       .page_bytes = UINT64_MAX,

@@ -21,6 +21,7 @@ struct parquet_writer {
     struct allocator allocator; /* counts; also for the caller's arenas */
     struct allocator *heap;
     uint64_t memory_bytes;
+    uint64_t memory_bytes_max; /* the caller may lower it */
     bool failed;
     enum parquet_codec codec;
     int level;                      /* of zstd */
