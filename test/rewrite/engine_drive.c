@@ -169,9 +169,13 @@ static status read_request(struct drive *drive)
     rewrite->folder = folder.data;
     rewrite->target_size_bytes = (uint64_t)number_of(request, "target-size-bytes", 512 << 20);
     rewrite->row_group_bytes = (uint64_t)number_of(request, "row-group-bytes", 0);
+    rewrite->page_bytes = (uint64_t)number_of(request, "page-bytes", 0);
     rewrite->codec = text_of(request, "codec");
     rewrite->codec_level = (int32_t)number_of(request, "codec-level", 0);
     (void)json_as_bool(json_get(request, "for-gpu"), &rewrite->is_for_gpu);
+    (void)json_as_bool(json_get(request, "may-keep-pages"), &rewrite->may_keep_pages);
+    rewrite->page_rows = (uint64_t)number_of(request, "page-rows", 0);
+    rewrite->dictionary_bytes = (uint64_t)number_of(request, "dictionary-bytes", 0);
     drive->program.run = ask_program;
     rewrite->program = json_get(request, "program") != NULL ? &drive->program : NULL;
     read_equalities(drive);

@@ -22,6 +22,7 @@ from pyiceberg import conversions, transforms, types
 from pyiceberg.utils.datetime import date_to_days, datetime_to_micros, time_to_micros
 
 import random_tables as tables
+import regrouping
 from support import ROOT, Engine, by_polars, schema, with_id, write
 
 sys.path.append(str(ROOT / "test" / "support"))
@@ -800,7 +801,8 @@ def in_a_folder(test, engine):
 
 
 def main():
-    tests = runner.chosen(runner.functions(sys.modules[__name__]), sys.argv[1:])
+    tests = runner.chosen(runner.functions(sys.modules[__name__]) | runner.functions(regrouping),
+                          sys.argv[1:])
     engine, report = Engine(runner.scratch("tarn-rewrite-")), runner.Report()
     report.run_all({name: functools.partial(in_a_folder, test, engine)
                     for name, test in tests.items()})

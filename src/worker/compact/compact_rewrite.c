@@ -142,9 +142,9 @@ static status set_options(struct rewrite *rewrite)
     work->target_size_bytes = rewrite->group->size_bytes / rewrite->group->outputs + 1;
     work->row_group_bytes = layout.row_group_bytes;
     work->dictionary_bytes = layout.dictionary_bytes;
-    /* The engine counts only bytes. This is the limit of rows for a column of longs. */
-    work->page_bytes =
-        u64_min(layout.page_bytes / sizeof(int64_t), layout.page_rows) * sizeof(int64_t) + 1;
+    work->page_bytes = layout.page_bytes;
+    work->page_rows = layout.page_rows;
+    work->may_keep_pages = !job->rules.rewrite_all;
     work->codec_level = layout.level;
     work->is_for_gpu = layout.is_for_gpu;
     rewrite->program = (struct engine_program){run_program, job};

@@ -218,7 +218,8 @@ static status read_column(struct reader *reader, unsigned depth, struct column *
     *out = (struct column){
         .id = element->field_id < 0 ? COLUMN_NO_ID : (int32_t)element->field_id,
         .name = element->name,
-        .type = element->type,
+        /* The library also names the type of a group, which column_same must not compare. */
+        .type = element->child_count == 0 ? element->type : (struct str){0},
     };
     if (element->is_repeated)
         return FAIL(reader->diag, UNSUPPORTED, "column %.*s is repeated without being a list",

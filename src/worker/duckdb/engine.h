@@ -122,8 +122,12 @@ struct engine_rewrite {
     int32_t codec_level;      /* of zstd; 0: level 1, as in PyArrow */
     /* A column whose distinct values in a row group take more gets no dictionary; 0: 2 MiB. */
     uint64_t dictionary_bytes;
-    uint64_t page_bytes; /* before compression; 0: one page for each column chunk */
+    uint64_t page_bytes; /* before compression; 0: as large as the writer likes */
+    uint64_t page_rows;  /* 0: any number. The library takes it as 8 bytes for each row. */
     bool is_for_gpu;     /* the rules of gpu_layout.h go before these sizes */
+    /* Inputs that need only larger row groups may keep their columns as they store them, and the
+     * pages that fit (regroup_files.h). */
+    bool may_keep_pages;
 };
 struct engine_output {
     struct str path;

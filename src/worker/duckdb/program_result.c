@@ -354,19 +354,11 @@ static status prepare(struct program_work *work)
 {
     struct rewrite_job *job = work->job;
     struct env *env = env_linux();
-    struct str model = arena_printf(job->arena, "%s/model.parquet", job->rewrite->folder);
-    struct buf sql = statement(job, "COPY (SELECT ");
     work->folder = arena_printf(job->arena, "%s/program", job->rewrite->folder);
-    if (model.data == NULL || work->folder.data == NULL)
+    if (work->folder.data == NULL)
         return NO_MEMORY(job->diag);
     job->scan.row_bits = SCAN_ROW_BITS;
-    rewrite__names(job, true, &sql);
-    buf_str(&sql, STR(" FROM ("));
-    TRY(scan_write(&job->scan, job->arena, job->diag, &sql));
-    buf_str(&sql, STR(") LIMIT 0)"));
-    rewrite__target(job, model, &sql);
-    TRY(engine__execute(job->engine, &sql, job->diag));
-    TRY(cut_read_footer(model.data, job->arena, job->diag, &work->model));
+    TRY(rewrite__model(job, true, &work->model));
     TRY(env->ops->mkdir(env, work->folder.data, job->diag));
     return order_keys(job->engine, job->rewrite, &job->scan, job->arena, job->diag, &work->keys,
                       &work->key_count);

@@ -13,11 +13,11 @@
 #include "worker/duckdb/rewrite.h"
 
 #include "io/env/early_sync.h"
+#include "table/parquet/dictionary.h"
 #include "table/parquet/gpu_layout.h"
 #include "worker/duckdb/cut.h"
 #include "worker/duckdb/moves.h"
 #include "worker/duckdb/parting.h"
-#include "worker/duckdb/slices.h"
 #include "worker/duckdb/sql.h"
 
 enum {
@@ -26,8 +26,7 @@ enum {
     ROW_GROUP_ROWS_MIN = 8 * VECTOR_ROWS,
     GPU_GROUP_ROWS = 1 << 20,
     DICTIONARY_BYTES = 2 << 20, /* write.parquet.dict-size-bytes */
-    DICTIONARY_BYTES_MAX = 1 << 30,
-    VALUE_BYTES = 16,   /* approximate size of a value in a dictionary */
+    VALUE_BYTES = 16,           /* approximate size of a value in a dictionary */
     VALUE_REPEATS = 10, /* with fewer repetitions on average, a dictionary is not worth its time */
     PAGE_BYTES_MIN = 1 << 10,
     PAGE_BYTES_MAX = 64 << 20,
@@ -93,16 +92,28 @@ static uint64_t target_bytes(const struct engine_rewrite *rewrite)
     return u64_max(rewrite->target_size_bytes, ENGINE_TARGET_BYTES_MIN);
 }
 
-/* A file with fewer rows than a whole group is one group. The library's threads may end a group one
- * vector early. */
+static bool goes_to_program(const struct rewrite_job *job)
+{
+    for (size_t i = 0; i < job->inputs.table.child_count; i++)
+        if (str_eq_nocase(str_cut(job->inputs.table.children[i].name, strlen("_tarn_")),
+                          STR("_tarn_")))
+            return false;
+    return job->rewrite->program != NULL && job->rewrite->parting == NULL;
+}
+
+/* A file with fewer rows than a whole group is one group. The library's threads may end a group two
+ * vectors early. */
 static void choose_gpu_group(struct rewrite_job *job, uint64_t live_rows, uint64_t bytes)
 {
     uint64_t target = target_bytes(job->rewrite);
     uint64_t file_rows = live_rows / u64_max((bytes + target / 2) / target, 1);
-    job->row_group_rows = u64_min((file_rows / VECTOR_ROWS + 2) * VECTOR_ROWS, GPU_GROUP_ROWS);
+    job->row_group_rows = u64_min((file_rows / VECTOR_ROWS + 3) * VECTOR_ROWS, GPU_GROUP_ROWS);
     job->cut_bytes = job->row_group_rows < GPU_GROUP_ROWS ? 1 : target;
-    /* The library counts at least a byte for each value. */
-    job->page_bytes = u64_min(job->page_bytes - 1, GPU_PAGE_VALUES_MAX - 1) + 1;
+    /* Only tarn's own writer can count a page's values. The library counts at least a byte for
+     * each, which makes most pages far too small. */
+    job->splits_pages = str_is(job->codec, "zstd") && !goes_to_program(job);
+    if (!job->splits_pages)
+        job->page_bytes = u64_min(job->page_bytes - 1, GPU_PAGE_VALUES_MAX - 1) + 1;
 }
 
 /* Chooses the number of rows in a row group. The group should have the requested size in the
@@ -121,7 +132,11 @@ static status choose_row_group(struct rewrite_job *job, uint64_t live_rows)
         job->engine->memory_bytes / (4 * (uint64_t)job->engine->threads) / row_bytes;
     uint64_t vectors = u64_min(by_size, by_memory) / VECTOR_ROWS;
     job->row_group_rows = u64_max(vectors, 1) * VECTOR_ROWS;
+    job->row_group_bytes = wanted;
     job->page_bytes = job->rewrite->page_bytes;
+    /* The library counts only bytes. This is the limit of rows for a column of longs. */
+    if (job->rewrite->page_rows > 0 && job->rewrite->page_rows < job->page_bytes / sizeof(int64_t))
+        job->page_bytes = job->rewrite->page_rows * sizeof(int64_t) + 1;
     job->cut_bytes = target_bytes(job->rewrite);
     if (!job->rewrite->is_for_gpu)
         return OK;
@@ -153,12 +168,23 @@ void rewrite__names(const struct rewrite_job *job, bool with_identity, struct bu
         buf_printf(sql, ",o%zu AS " REWRITE_IDENTITY, scan_identity(&job->scan));
 }
 
+int rewrite__zstd_level(const struct engine_rewrite *rewrite)
+{
+    int32_t level = rewrite->codec_level;
+    return level < 1 || level > ZSTD_LEVEL_MAX ? ZSTD_LEVEL : level;
+}
+
+uint64_t rewrite__dictionary_bytes(const struct engine_rewrite *rewrite)
+{
+    uint64_t bytes = rewrite->dictionary_bytes;
+    return bytes == 0 ? DICTIONARY_BYTES : u64_min(bytes, DICTIONARY_BYTES_MAX);
+}
+
 /* The library searches for equal values until there are too many distinct ones. With its own
  * limits this takes a third of a rewrite's time. */
 static void write_dictionary(const struct rewrite_job *job, struct buf *sql)
 {
-    uint64_t bytes = job->rewrite->dictionary_bytes;
-    bytes = bytes == 0 ? DICTIONARY_BYTES : u64_min(bytes, DICTIONARY_BYTES_MAX);
+    uint64_t bytes = rewrite__dictionary_bytes(job->rewrite);
     uint64_t values = u64_min(bytes / VALUE_BYTES, job->row_group_rows / VALUE_REPEATS);
     buf_printf(sql, ", DICTIONARY_SIZE_LIMIT %llu, STRING_DICTIONARY_PAGE_SIZE_LIMIT %llu",
                (unsigned long long)u64_max(values, 1), (unsigned long long)bytes);
@@ -167,15 +193,13 @@ static void write_dictionary(const struct rewrite_job *job, struct buf *sql)
 void rewrite__target(const struct rewrite_job *job, struct str path, struct buf *sql)
 {
     ASSERT(job->row_group_rows > 0 && job->row_group_rows % VECTOR_ROWS == 0);
-    int32_t level = job->rewrite->codec_level;
     buf_str(sql, STR(" TO "));
     sql_text(sql, path);
     buf_printf(
         sql, " (FORMAT parquet, COMPRESSION '%.*s', ROW_GROUP_SIZE %llu, WRITE_BLOOM_FILTER false",
         STR_ARG(job->codec), (unsigned long long)job->row_group_rows);
     if (str_is(job->codec, "zstd"))
-        buf_printf(sql, ", COMPRESSION_LEVEL %d",
-                   level < 1 || level > ZSTD_LEVEL_MAX ? ZSTD_LEVEL : level);
+        buf_printf(sql, ", COMPRESSION_LEVEL %d", rewrite__zstd_level(job->rewrite));
     write_dictionary(job, sql);
     if (job->page_bytes > 0 && !job->engine->library.is_older)
         buf_printf(
@@ -192,6 +216,24 @@ void rewrite__target(const struct rewrite_job *job, struct str path, struct buf 
         buf_printf(sql, ":%d", job->rewrite->tracked[i].field_id);
     }
     buf_str(sql, STR("})"));
+}
+
+status rewrite__model(const struct rewrite_job *job, bool with_identity, struct parquet_file *out)
+{
+    struct env *env = env_linux();
+    struct str path;
+    struct buf sql;
+    TRY(TEXT_PRINTF(job->arena, path, job->diag, "%s/model.parquet", job->rewrite->folder));
+    buf_init(&sql, job->arena, REWRITE_SQL_BYTES_MAX);
+    buf_str(&sql, STR("COPY (SELECT "));
+    rewrite__names(job, with_identity, &sql);
+    buf_str(&sql, STR(" FROM ("));
+    TRY(scan_write(&job->scan, job->arena, job->diag, &sql));
+    buf_str(&sql, STR(") LIMIT 0)"));
+    rewrite__target(job, path, &sql);
+    TRY(engine__execute(job->engine, &sql, job->diag));
+    TRY(cut_read_footer(path.data, job->arena, job->diag, out));
+    return env->ops->unlink(env, path.data, job->diag);
 }
 
 /* --- where rows go --- */
@@ -273,11 +315,9 @@ static status write_within_memory(struct rewrite_job *job, size_t place, struct 
 
 /* --- by many threads --- */
 
-/* The files that statements wrote, before they are cut. */
 struct written {
     struct rewrite_job *job;
-    size_t count; /* of files */
-    const char *paths[SLICES_MAX];
+    struct rewrite_files *files;
     uint64_t rows[SLICES_MAX];
     struct slice slices[SLICES_MAX]; /* set if there are two files or more */
 };
@@ -316,38 +356,68 @@ static status write_slice(void *context, size_t index, struct engine *engine, st
     uint64_t vectors = slice->rows / groups / VECTOR_ROWS + 1;
     job.row_group_rows = u64_min(vectors * VECTOR_ROWS, job.row_group_rows);
     status result =
-        write_within_memory(&job, 0, str_from(written->paths[index]), &written->rows[index]);
+        write_within_memory(&job, 0, str_from(written->files->paths[index]), &written->rows[index]);
     arena_deinit(&arena);
     return result;
 }
 
 /* Writes all rows of a partition to consecutive files, none of which is empty. */
-static status write_files(struct rewrite_job *job, size_t place, const char *folder,
-                          struct written *out)
+static status write_files(struct rewrite_job *job, size_t place, struct rewrite_files *out)
 {
     struct env *env = env_linux();
-    size_t count = choose_slices(job, out->slices);
-    ASSERT(count > 0 && count <= SLICES_MAX && out->count == 0);
+    struct written written = {.job = job, .files = out};
+    TRY(rewrite__join_groups(job, out));
+    if (out->count > 0)
+        return OK;
+    size_t count = choose_slices(job, written.slices);
+    TRY(count == 1 ? write_within_memory(job, place, str_from(out->paths[0]), &written.rows[0])
+                   : slices_run(job->engine, count, write_slice, &written, job->diag));
     for (size_t i = 0; i < count; i++) {
-        out->paths[i] = arena_printf(job->arena, "%s/all-%zu.parquet", folder, i).data;
-        if (out->paths[i] == NULL)
-            return NO_MEMORY(job->diag);
-    }
-    struct early_sync early;
-    if (job->rewrite->syncs_early)
-        early_sync_start(&early, out->paths, count);
-    status result = count == 1
-                        ? write_within_memory(job, place, str_from(out->paths[0]), &out->rows[0])
-                        : slices_run(job->engine, count, write_slice, out, job->diag);
-    if (job->rewrite->syncs_early)
-        early_sync_stop(&early);
-    TRY(result);
-    for (size_t i = 0; i < count; i++) {
-        if (out->rows[i] > 0)
+        if (written.rows[i] > 0)
             out->paths[out->count++] = out->paths[i];
         else
             TRY(env->ops->unlink(env, out->paths[i], job->diag));
     }
+    return OK;
+}
+
+/* Names a file for each thread. */
+static status name_files(const struct rewrite_job *job, struct str folder, const char *name,
+                         struct rewrite_files *out)
+{
+    out->count = 0;
+    for (size_t i = 0; i < u64_min(job->engine->threads, SLICES_MAX); i++) {
+        out->paths[i] = arena_printf(job->arena, "%s/%s-%zu.parquet", folder.data, name, i).data;
+        if (out->paths[i] == NULL)
+            return NO_MEMORY(job->diag);
+    }
+    return OK;
+}
+
+static status write_synced(struct rewrite_job *job, size_t place, struct rewrite_files *out)
+{
+    struct early_sync early;
+    if (!job->rewrite->syncs_early || job->splits_pages)
+        return write_files(job, place, out);
+    const struct rewrite_files named = *out; /* write_files moves the paths */
+    early_sync_start(&early, named.paths, u64_min(job->engine->threads, SLICES_MAX));
+    status result = write_files(job, place, out);
+    early_sync_stop(&early);
+    return result;
+}
+
+/* If the pages cannot be split, the files stay as they are, and the compaction reports them. */
+static status split_pages(struct rewrite_job *job, struct str folder, struct rewrite_files *files)
+{
+    struct env *env = env_linux();
+    struct rewrite_files split;
+    TRY(name_files(job, folder, "split", &split));
+    TRY(rewrite__split_pages(job, files, &split));
+    if (split.count == 0)
+        return OK;
+    for (size_t i = 0; i < files->count; i++)
+        TRY(env->ops->unlink(env, files->paths[i], job->diag));
+    *files = split;
     return OK;
 }
 
@@ -358,20 +428,22 @@ static status write_place(struct rewrite_job *job, size_t place, uint64_t first,
 {
     const struct engine_rewrite *rewrite = job->rewrite;
     struct env *env = env_linux();
-    struct written written = {.job = job};
-    struct str folder = arena_printf(job->arena, "%s/%zu", rewrite->folder, place);
-    if (folder.data == NULL)
-        return NO_MEMORY(job->diag);
+    struct rewrite_files files;
+    struct str folder;
+    TRY(TEXT_PRINTF(job->arena, folder, job->diag, "%s/%zu", rewrite->folder, place));
     TRY(env->ops->mkdir(env, folder.data, job->diag));
-    TRY(write_files(job, place, folder.data, &written));
-    if (written.count == 0)
+    TRY(name_files(job, folder, "all", &files));
+    TRY(write_synced(job, place, &files));
+    if (files.count == 0)
         return OK;
-    ASSERT(written.count == 1 || !job->has_identity); /* only the first file is traced */
+    ASSERT(files.count == 1 || !job->has_identity); /* only the first file is traced */
     if (job->has_identity)
-        TRY(moves_write(job->engine, rewrite, &job->scan, str_from(written.paths[0]), first,
+        TRY(moves_write(job->engine, rewrite, &job->scan, str_from(files.paths[0]), first,
                         job->arena, job->diag));
-    struct cut cut = {.paths = written.paths,
-                      .path_count = written.count,
+    if (job->splits_pages)
+        TRY(split_pages(job, folder, &files));
+    struct cut cut = {.paths = files.paths,
+                      .path_count = files.count,
                       .folder = folder.data,
                       .target_size_bytes = job->cut_bytes,
                       .drops_last = job->has_identity};
@@ -420,15 +492,6 @@ static status add_place(struct rewrite_job *job, size_t place, struct engine_res
     return result;
 }
 
-static bool goes_to_program(const struct rewrite_job *job)
-{
-    for (size_t i = 0; i < job->inputs.table.child_count; i++)
-        if (str_eq_nocase(str_cut(job->inputs.table.children[i].name, strlen("_tarn_")),
-                          STR("_tarn_")))
-            return false;
-    return job->rewrite->program != NULL && job->rewrite->parting == NULL;
-}
-
 static status write_outputs(struct rewrite_job *job, struct engine_result *out)
 {
     const struct engine_parting *parting = job->rewrite->parting;
@@ -470,6 +533,8 @@ status engine_rewrite(struct engine *engine, const struct engine_rewrite *rewrit
                              .row_bits = is_kept ? 0 : scan_row_bits(&job.inputs.files)};
     struct engine_result written = {0};
     status result = write_outputs(&job, &written);
+    if (result.code == STATUS_CANCELLED)
+        engine->stop = false;
     if (rewrite->parting != NULL)
         parting_end(engine);
     if (rewrite->is_for_gpu) {
