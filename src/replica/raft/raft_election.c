@@ -355,13 +355,26 @@ static void lose_leader(struct raft *raft, uint64_t wait_ns)
     raft->election_due_ns = u64_min(raft->election_due_ns, from + wait_ns);
 }
 
+/* The voters that are left ask one after the other, by their ids. The first one waits a moment, so
+ * that the others have noticed the loss, too. */
+static uint64_t wait_for_turn(const struct raft *raft, uint64_t lost)
+{
+    enum { STEPS = 32, STEPS_EACH = 4 };
+    uint64_t steps = 1;
+    for (size_t i = 0; i < raft->peer_count; i++) {
+        uint64_t id = raft->peers[i].id;
+        steps += id < raft->id && id != lost && raft__is_voter(raft, id) ? STEPS_EACH : 0;
+    }
+    return raft->options.lost_jitter_ns * u64_min(steps, STEPS) / STEPS;
+}
+
 void raft__peer_lost(struct raft *raft, uint64_t peer)
 {
     if (raft->role != RAFT_FOLLOWER || raft->leader != peer)
         return;
     raft->lost_leader = peer;
     raft->late_until_ns = raft->now_ns + raft->options.heartbeat_ns;
-    lose_leader(raft, prng_below(&raft->prng, raft->options.lost_jitter_ns + 1));
+    lose_leader(raft, wait_for_turn(raft, peer));
 }
 
 void raft__peer_silent(struct raft *raft, uint64_t peer)

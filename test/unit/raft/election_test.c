@@ -474,6 +474,22 @@ static void a_late_message_does_not_revive_a_lost_leader(void **state)
     }
 }
 
+static void the_lowest_id_replaces_a_lost_leader_at_once(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 20; seed++) {
+        struct cluster c;
+        open_with_leader(&c, seed);
+        cluster_crash(&c, 1, 0);
+        for (uint64_t id = 2; id <= 3; id++)
+            tell(&c, id, RAFT_EVENT_PEER_LOST, 1);
+        assert_in_range(time_to_replace(&c), 0, c.options.lost_jitter_ns / 16);
+        assert_int_equal(cluster_leader(&c), 2);
+        assert_int_equal(raft_term(raft_of(&c, 2)), 2);
+        cluster_close(&c);
+    }
+}
+
 static void a_leader_that_is_connected_again_is_trusted(void **state)
 {
     struct cluster c;
@@ -665,6 +681,7 @@ int main(void)
         cmocka_unit_test(who_grants_a_pre_vote_does_not_campaign_meanwhile),
         cmocka_unit_test(a_lagging_rival_starts_the_one_who_can_win),
         cmocka_unit_test(a_late_message_does_not_revive_a_lost_leader),
+        cmocka_unit_test(the_lowest_id_replaces_a_lost_leader_at_once),
         cmocka_unit_test(a_leader_that_is_connected_again_is_trusted),
         cmocka_unit_test(a_refused_vote_costs_no_timeout),
         cmocka_unit_test(one_false_alarm_deposes_nobody),
