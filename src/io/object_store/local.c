@@ -101,16 +101,22 @@ static status relative(const struct local_store *store, struct str location, str
     return OK;
 }
 
-static int open_beneath(const struct local_store *store, const char *path, int flags)
+static int open_resolving(const struct local_store *store, const char *path, int flags,
+                          uint64_t resolve)
 {
     struct open_how how = {.flags = (uint64_t)(unsigned)(flags | O_CLOEXEC),
                            .mode = (flags & O_CREAT) != 0 ? 0644 : 0,
-                           .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
+                           .resolve = RESOLVE_BENEATH | resolve};
     for (;;) {
         long fd = syscall(__NR_openat2, store->root_fd, path, &how, sizeof(how));
         if (fd >= 0 || (errno != EINTR && errno != EAGAIN))
             return (int)fd;
     }
+}
+
+static int open_beneath(const struct local_store *store, const char *path, int flags)
+{
+    return open_resolving(store, path, flags, RESOLVE_NO_MAGICLINKS);
 }
 
 /* Clients use the root's name. If that now leads to another folder, so does the store. False, with
@@ -135,8 +141,18 @@ static bool follow_root(const struct local_store *store)
 /* Opens the folder of `path`, creating the missing ones; *out_name is the last component. */
 static int open_parent(const struct local_store *store, char *path, const char **out_name)
 {
-    char *slash = path;
-    int at = follow_root(store) ? open_beneath(store, ".", O_PATH | O_DIRECTORY) : -1;
+    char *slash = strrchr(path, '/');
+    if (!follow_root(store))
+        return -1;
+    if (slash != NULL) { /* it mostly exists */
+        *slash = '\0';
+        int folder = open_resolving(store, path, O_PATH | O_DIRECTORY, RESOLVE_NO_SYMLINKS);
+        *slash = '/';
+        *out_name = slash + 1;
+        if (folder >= 0)
+            return folder;
+    }
+    int at = open_beneath(store, ".", O_PATH | O_DIRECTORY);
     while (at >= 0 && (slash = strchr(path, '/')) != NULL) {
         *slash = '\0';
         if (mkdirat(at, path, 0755) != 0 && errno != EEXIST) {

@@ -354,21 +354,6 @@ status catalog_stream_open(struct kv_reader *reader, struct arena *arena,
     return OK;
 }
 
-/* The rows of an older version must give the header of that version. If not, undo rows are
- * missing. */
-static status check_version(struct kv_reader *reader, struct arena *arena,
-                            const struct catalog_version *version, struct diag *diag)
-{
-    struct table_header header;
-    if (version->kind == CATALOG_OBJECT_VIEW)
-        return OK;
-    TRY(table__header_get(reader, arena, version->warehouse, version->object_id, diag, &header));
-    if (header.version == version->version)
-        return OK;
-    return FAIL(diag, NOT_FOUND, "version %llu of the table cannot be rebuilt any more",
-                (unsigned long long)version->version);
-}
-
 status catalog_publish_open(struct kv_reader *reader, struct arena *arena,
                             const struct catalog_version *version, struct diag *diag,
                             struct catalog_stream **out)
@@ -378,12 +363,16 @@ status catalog_publish_open(struct kv_reader *reader, struct arena *arena,
     if (stream == NULL)
         return NO_MEMORY(diag);
     TRY(outbox__reader_at(reader, arena, version, diag, &at));
-    TRY(check_version(at, arena, version, diag));
     stream->plan = (struct stream_plan){.reader = at,
                                         .arena = arena,
                                         .warehouse = version->warehouse,
                                         .object_id = version->object_id};
     TRY(open_plan(stream, version->kind, diag));
+    /* The rows of an older version must give the header of that version. If not, undo rows are
+     * missing. */
+    if (version->kind != CATALOG_OBJECT_VIEW && stream->plan.version != version->version)
+        return FAIL(diag, NOT_FOUND, "version %llu of the table cannot be rebuilt any more",
+                    (unsigned long long)version->version);
     *out = stream;
     return OK;
 }

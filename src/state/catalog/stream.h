@@ -58,6 +58,7 @@ struct stream_plan {
     struct str access;        /* replaces "config":{}; empty: nothing does */
     struct str scan_planning; /* "client" or "server", in the config; empty: not mentioned */
     struct str metadata_location; /* of a view; the header of a table has its own */
+    uint64_t version;             /* of a table, as its header says */
     struct stream_section *sections;
     size_t count;
     size_t capacity;

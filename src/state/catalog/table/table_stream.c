@@ -309,6 +309,7 @@ status table__plan(struct stream_plan *plan)
     struct planner planner = {.plan = plan};
     TRY(table__header_get(plan->reader, plan->arena, plan->warehouse, plan->object_id, plan->diag,
                           &planner.header));
+    plan->version = planner.header.version;
     stream_begin(plan, planner.header.metadata_location);
     plan_identity(&planner);
     scan_schemas(&planner);
