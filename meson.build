@@ -55,6 +55,12 @@ if sanitized and cc.get_id() == 'gcc'
 endif
 add_project_arguments(cc.get_supported_arguments(warnings), language: 'c')
 
+# A newcomer's first build takes a seventh less time with line numbers alone, which backtraces and
+# profiles need. `./dev build` adds the variables for a debugger.
+if get_option('mode') == 'release' and get_option('buildtype') == 'debugoptimized'
+  add_project_arguments('-g1', language: 'c')
+endif
+
 # --- hardening, and frame pointers for profiles and backtraces ---
 
 # gcc 12 clears wrong bytes of an initialised local variable (-ftrivial-auto-var-init) if its struct
@@ -144,7 +150,9 @@ yyjson_dep = dependency('yyjson', version: '>=0.10', required: not fs.exists(unp
 if not yyjson_dep.found()
   yyjson_dep = declare_dependency(
     link_with: static_library('yyjson', unpacked / 'yyjson/yyjson.c',
-      c_args: ['-w', '-fno-sanitize=undefined'], # with it, this one file takes minutes
+      # With that sanitizer, this one file takes minutes.
+      c_args: ['-w', '-fno-sanitize=undefined', '-DYYJSON_DISABLE_UTILS=1',
+               '-DYYJSON_DISABLE_NON_STANDARD=1'],
       override_options: ['warning_level=0', 'optimization=2', 'debug=false']),
     include_directories: include_directories(unpacked / 'yyjson', is_system: true))
 endif
@@ -161,9 +169,9 @@ if not llhttp_dep.found()
     include_directories: llhttp_include)
 endif
 
-# tools/librdkafka unpacks this one. No message passes through its mocks, its admin client or its
-# code for consumer groups and transactions. Optimizing those files would take over a minute, so
-# only a release does. With a sanitizer, no file is optimized.
+# tools/librdkafka unpacks this one. Most of its files do nothing for a single message that is
+# read. Optimizing those would take over a minute, so only a release does. With a sanitizer, no file
+# is optimized.
 rdkafka_root = unpacked / 'librdkafka'
 rdkafka_is_own = fs.exists(rdkafka_root / 'sources.txt')
 if rdkafka_is_own
@@ -171,7 +179,9 @@ if rdkafka_is_own
   rdkafka_idle_sources = []
   foreach file : fs.read(rdkafka_root / 'sources.txt').split()
     is_idle = sanitized
-    foreach word : ['mock', 'unittest', 'admin', 'cgrp', 'assignor', 'txnmgr']
+    foreach word : ['mock', 'unittest', 'admin', 'cgrp', 'assign', 'txnmgr', 'idempotence', 'coord',
+                    'request', 'metadata', 'feature', 'conf', 'cert', 'sasl', 'cJSON', 'telemetry',
+                    'nanopb', 'share', 'writer']
       is_idle = is_idle or (file.contains(word) and get_option('buildtype') != 'release')
     endforeach
     if is_idle
