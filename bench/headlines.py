@@ -1,6 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where each figure in the table of docs/reference/benchmarks.md comes from."""
 
+import re
+
+# The metrics that compare tarn with another program, or with itself under other settings.
+PEER_RATIOS = re.compile(r"_ratio_(?!async|sync)|^(watch|keepalive|get_table|commit|partitions|"
+                         r"layout_scan)_ratio$|^cpu_traced")
+
 # The first cell of a row, and the benchmark, case and metric of its figure.
 HEADLINES: dict[str, tuple[str, str, str]] = {
     "durable commits per second, 64 clients":
@@ -115,6 +121,10 @@ HEADLINES: dict[str, tuple[str, str, str]] = {
         ("compact", "narrow", "splice_cpu_ratio_spark"),
     "Spark's CPU time for a sorting compaction over tarn's":
         ("compact", "narrow", "sort_cpu_ratio_spark"),
+    "PyIceberg's time for a rewrite over tarn's, small row groups joined":
+        ("compact", "narrow", "rewrite_wall_ratio_pyiceberg"),
+    "PyIceberg's time for a rewrite over tarn's, every page compressed again":
+        ("compact", "narrow", "decode_wall_ratio_pyiceberg"),
     "compaction of five small files, from the task to its end (ms)":
         ("compact", "small", "small_table_ms"),
     "files per second checked for orphans":

@@ -18,7 +18,8 @@ import subprocess
 import sys
 from typing import Any
 
-from headlines import HEADLINES
+from headlines import HEADLINES, PEER_RATIOS
+from rounds import ROUNDS
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TABLES = ROOT / "bench" / "results.md"
@@ -50,6 +51,14 @@ def text_of(value):
     return f"{value:,.3g}" if abs(value) < 100 else f"{value:,.0f}"
 
 
+def cell_of(row: Row) -> str:
+    """A ratio that was measured in rounds has its range."""
+    text = text_of(row["value"])
+    if row["unit"] not in ("ratio", "x") or row.get("rounds", 1) < 2:
+        return text
+    return f"{text} ({text_of(row['min'])} to {text_of(row['max'])})"
+
+
 def groups(rows: list[Row]) -> list[list[Row]]:
     """A case joins the first table that has most of its metrics. One for all is mostly empty."""
     tables: list[list[Row]] = []
@@ -68,15 +77,14 @@ def groups(rows: list[Row]) -> list[list[Row]]:
 def table_of(rows: list[Row]) -> str:
     """Cases down and metrics across; the other way if that would be too wide."""
     cases = list(dict.fromkeys(row["case"] for row in rows))
-    values = {(row["case"], f"{row['metric']} ({row['unit']})"): row["value"] for row in rows}
+    values = {(row["case"], f"{row['metric']} ({row['unit']})"): cell_of(row) for row in rows}
     names = list(dict.fromkeys(name for _, name in values))
-    cells = [[values.get((case, name)) for name in names] for case in cases]
+    cells = [[values.get((case, name), "") for name in names] for case in cases]
     if len(names) > max(COLUMNS_MAX, len(cases)):
         cases, names, cells = names, cases, [list(each) for each in zip(*cells)]
     lines = ["| | " + " | ".join(names) + " |", "| --- |" + " ---: |" * len(names)]
     for case, row in zip(cases, cells):
-        told = ("" if cell is None else text_of(cell) for cell in row)
-        lines.append(f"| {case} | " + " | ".join(told) + " |")
+        lines.append(f"| {case} | " + " | ".join(row) + " |")
     return "\n".join(lines) + "\n"
 
 
@@ -99,13 +107,17 @@ def with_tables(page, results):
 
 def with_headlines(page, results):
     """The summary with the figures that the results have."""
-    values = {(row["bench"], row["case"], row["metric"]): row["value"] for row in results}
+    values = {(row["bench"], row["case"], row["metric"]): row for row in results}
     lines = page.split("\n")
     for number, line in enumerate(lines):
         cells = line.split(" | ")
-        value = values.get(HEADLINES.get(cells[0].removeprefix("| "), ()))
-        if value is not None:
-            lines[number] = " | ".join([cells[0], text_of(value), *cells[2:]])
+        row = values.get(HEADLINES.get(cells[0].removeprefix("| "), ()))
+        if row is None:
+            continue
+        if PEER_RATIOS.search(row["metric"]) and row.get("rounds", 1) < ROUNDS:
+            sys.exit(f"{row['metric']} of {row['bench']} is from fewer than {ROUNDS} rounds, so "
+                     "nothing is published. Run that benchmark with its default number of rounds.")
+        lines[number] = " | ".join([cells[0], cell_of(row), *cells[2:]])
     return "\n".join(lines)
 
 
@@ -115,8 +127,8 @@ def main():
         sys.exit(__doc__)
     results = [json.loads(line) for name in sys.argv[1:] for line in open(name)
                if line.startswith("{")]
-    TABLES.write_text(with_tables(TABLES.read_text(), results))
     SUMMARY.write_text(with_headlines(SUMMARY.read_text(), results))
+    TABLES.write_text(with_tables(TABLES.read_text(), results))
 
 
 if __name__ == "__main__":

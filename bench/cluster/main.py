@@ -17,6 +17,10 @@ import nodes
 import streams
 from nodes import Untrue
 
+sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from rounds import ROUNDS, Lines  # noqa: E402
+
 ORDER = ("per_second", "p50", "p99")
 
 
@@ -25,33 +29,29 @@ class Results:
 
     def __init__(self, bench, as_json):
         self.bench, self.json, self.values, self.units = bench, as_json, {}, {}
+        self.round = 0
 
     def add(self, case, metric, value, unit):
-        """One measured value."""
-        self.values.setdefault((case, metric), []).append(value)
+        """One measured value of the present round."""
+        self.values.setdefault((case, metric), {})[self.round] = value
         self.units[metric] = unit
         say(f"  {case:24} {metric:28} {value:12,.1f} {unit}")
 
-    def median(self, case, metric):
-        """The median, or None when it was not measured."""
-        values = self.values.get((case, metric))
-        return statistics.median(values) if values else None
-
-    def ratio(self, name, metric, over, under, unit="ratio"):
-        """Adds over's median of metric divided by under's, when there are both."""
-        a, b = self.median(over, metric), self.median(under, metric)
-        if a is not None and b:
-            self.add(f"{over} / {under}", name, a / b, unit)
+    def ratio(self, name, metric, over, under):
+        """Adds over's metric divided by under's, for each round that has both."""
+        a, b = (self.values.get((case, metric), {}) for case in (over, under))
+        if ratios := {turn: a[turn] / b[turn] for turn in a if b.get(turn)}:
+            self.values[f"{over} / {under}", name], self.units[name] = ratios, "ratio"
 
     def tell(self):
         """JSON lines, or a table."""
-        for (case, metric), values in self.values.items():
-            row = {"bench": self.bench, "case": case, "metric": metric,
-                   "value": round(statistics.median(values), 4), "unit": self.units[metric]}
+        for (case, metric), rounds in self.values.items():
+            values, unit = list(rounds.values()), self.units[metric]
             if self.json:
-                print(json.dumps(row))
+                Lines(self.bench).median(case, metric, values, unit)
             else:
-                print(f"{case:36} {metric:28} {row['value']:14,.2f} {row['unit']}")
+                print(f"{case:36} {metric:28} {statistics.median(values):14,.2f} {unit:6}"
+                      f"({min(values):,.2f} to {max(values):,.2f})")
 
 
 def say(text):
@@ -179,12 +179,13 @@ def bench_etcd(arguments, results):
     seconds, writes = (1, 5000) if arguments.quick else (arguments.seconds or 2, 20000)
     pairs = nodes.contenders(arguments.only)
     for turn in range(arguments.repeat):
-        for case, make in pairs:
-            say(f"{case}, run {turn + 1} of {arguments.repeat}")
+        results.round = turn
+        for case, make in pairs[::-1] if turn % 2 else pairs:
+            say(f"{case}, round {turn + 1} of {arguments.repeat}")
             fresh = functools.partial(on_fresh_cluster, make, case, results, arguments)
             fresh(measure_calls, seconds, writes)
             fresh(measure_streams, seconds, 5 * writes)
-            if turn == 0 and not arguments.quick:
+            if not arguments.quick and not case.endswith("tuned"):
                 fresh(fill_and_weigh, 1_000_000, "memory_million")
         if any(case == "tarn" for case, _ in pairs):
             measure_commits(arguments, results)
@@ -233,7 +234,8 @@ def bench_limit(arguments, results):
     """The latency of one client's write against what the disk and the wire allow."""
     seconds = 1 if arguments.quick else arguments.seconds or 5
     for case, make in nodes.contenders(arguments.only):
-        for _ in range(arguments.repeat):
+        for turn in range(arguments.repeat):
+            results.round = turn
             with make(folder=arguments.data) as cluster:
                 leader = cluster.leader()
                 physics = measure_machine(cluster.folder)
@@ -271,7 +273,7 @@ def parse():
     parser.add_argument("--json", action="store_true", help="one object a line")
     parser.add_argument("--quick", action="store_true",
                         help="a smoke run; its numbers mean nothing")
-    parser.add_argument("--repeat", type=int, default=3)
+    parser.add_argument("--repeat", type=int, default=ROUNDS)
     parser.add_argument("--seconds", type=int,
                         help="length of one measurement (default: etcd 2, limit 5, failover 60)")
     parser.add_argument("--trials", type=int, default=100, help="failovers of each kind")

@@ -20,13 +20,14 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path.insert(0, os.path.join(ROOT, "test", "compact"))
+sys.path[:0] = [os.path.join(ROOT, "test", "compact"), os.path.dirname(HERE)]
 
 import duckdb  # noqa: E402
 import spark  # noqa: E402
 from compactions import Compactions  # noqa: E402
 from pyiceberg.table.sorting import SortField, SortOrder  # noqa: E402
 from pyiceberg.transforms import IdentityTransform  # noqa: E402
+from rounds import ROUNDS, Lines  # noqa: E402
 
 MIB = 1 << 20
 SMALL_FILES, SMALL_ROWS, SMALL_ROUNDS = 5, 2500, 7
@@ -72,16 +73,21 @@ class Bench:
         self.options, self.lake = options, lake
         self.columns = COLUMNS[options.shape]
         self.rows = options.mib * MIB // BYTES_A_ROW[options.shape]
-        self.clones = 0
+        self.clones, self.figures = 0, {}
 
-    def tell(self, case, metric, value, unit):
-        """One figure."""
-        row = {"bench": "compact", "case": case, "metric": metric, "value": round(value, 4),
-               "unit": unit}
-        if self.options.json:
-            print(json.dumps(row), flush=True)
-        else:
-            print(f"{case:28} {metric:16} {value:12.3f} {unit}", flush=True)
+    def note(self, case, metric, value, unit):
+        """One round's figure."""
+        self.figures.setdefault((case, metric, unit), []).append(value)
+        print(f"{case:28} {metric:16} {value:12.3f} {unit}", file=sys.stderr, flush=True)
+
+    def tell(self):
+        """The median of each figure."""
+        for (case, metric, unit), values in self.figures.items():
+            if self.options.json:
+                Lines("compact").median(case, metric, values, unit)
+            else:
+                print(f"{case:20} {metric:30} {statistics.median(values):10.3f} {unit:6}"
+                      f"({min(values):.3f} to {max(values):.3f})")
 
     def write(self, name, rows, files, columns):
         """A table of so many files, each written by one append of PyIceberg."""
@@ -122,10 +128,10 @@ class Bench:
         after = list(table.refresh().scan().plan_files())
         rows = sum(task.file.record_count for task in after)
         assert rows == self.rows and len(after) < before, (case, rows, before, len(after))
-        self.tell(case, "wall", wall, "s")
-        self.tell(case, "cpu", spent, "s")
-        self.tell(case, "memory", cpu.peak_mib(), "MiB")
-        self.tell(case, "files", len(after), "files")
+        self.note(case, "wall", wall, "s")
+        self.note(case, "cpu", spent, "s")
+        self.note(case, "memory", cpu.peak_mib(), "MiB")
+        self.note(case, "files", len(after), "files")
         return wall, spent
 
     @staticmethod
@@ -165,7 +171,7 @@ class Bench:
             times.append((time.monotonic() - begin) * 1000)
             assert done["added-data-files"] == 1, done
         worker.stop()
-        self.tell("small", "small_table_ms", statistics.median(times), "ms")
+        self.note("small", "small_table_ms", statistics.median(times), "ms")
 
     def run(self):
         """All cases, then what they are to each other."""
@@ -173,12 +179,14 @@ class Bench:
         files = max(5, min(24, self.options.mib // 16))
         source = self.write("source", self.rows, files, self.columns)
         size = sum(task.file.file_size_in_bytes for task in source.scan().plan_files())
-        self.tell(shape, "data", size / MIB, "MiB")
+        self.note(shape, "data", size / MIB, "MiB")
         cases = {
             "small": self.small,
             "splice": lambda: self.tarn(source, "splice"),
             "rewrite": lambda: self.tarn(source, "rewrite",
                                          **{"min-row-group-size-bytes": 1 << 40}),
+            "decode": lambda: self.tarn(source, "decode", **{"min-row-group-size-bytes": 1 << 40,
+                                                             "rewrite-all": True}),
             "sort": lambda: self.tarn(source, "sort", **{"strategy": "sort", "rewrite-all": True}),
             "pyiceberg": lambda: self.pyiceberg(source),
             "spark": lambda: spark.run(self, source, "binpack"),
@@ -189,14 +197,16 @@ class Bench:
         for metric, ours, theirs, which in (
                 ("rewrite_wall_ratio_pyiceberg", "rewrite", "pyiceberg", 0),
                 ("rewrite_cpu_ratio_pyiceberg", "rewrite", "pyiceberg", 1),
+                ("decode_wall_ratio_pyiceberg", "decode", "pyiceberg", 0),
                 ("splice_wall_ratio_spark", "splice", "spark", 0),
                 ("splice_cpu_ratio_spark", "splice", "spark", 1),
                 ("rewrite_cpu_ratio_spark", "rewrite", "spark", 1),
                 ("sort_cpu_ratio_spark", "sort", "spark-sort", 1)):
-            ratios = [found[theirs][which] / max(found[ours][which], 0.01)
-                      for found in rounds if found.get(ours) and found.get(theirs)]
-            if ratios:
-                self.tell(shape, metric, statistics.median(ratios), "x")
+            for found in rounds:
+                if found.get(ours) and found.get(theirs):
+                    self.note(shape, metric, found[theirs][which] / max(found[ours][which], 0.01),
+                              "x")
+        self.tell()
 
 
 def main():
@@ -208,11 +218,11 @@ def main():
     parser.add_argument("--mib", type=int, default=1024, help="of data (default 1024)")
     parser.add_argument("--shape", choices=COLUMNS, default="narrow")
     parser.add_argument("--only", type=lambda text: text.split(","), help="some of the cases")
-    parser.add_argument("--repeat", type=int, default=1, help="all cases in turn, so many times")
+    parser.add_argument("--repeat", type=int, default=ROUNDS, help="rounds of all cases in turn")
     parser.add_argument("--data", default=os.environ.get("TMPDIR", "/var/tmp"))
     options = parser.parse_args()
     if options.quick:
-        options.mib = 64
+        options.mib, options.repeat = 64, 1
     folder = tempfile.mkdtemp(prefix="tarn-bench-compact-", dir=options.data)
     try:
         with Compactions(folder=folder) as lake:

@@ -9,7 +9,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 HOME = os.path.join(ROOT, ".cache", "engines", "spark")
 
 
-def session(bench):
+def session(lake):
     """A Spark session with the node's catalog as `lake`; its process is a child of this one."""
     sys.path.append(os.path.join(HOME, "python"))
     from pyspark.sql import SparkSession  # pylint: disable=import-outside-toplevel
@@ -19,8 +19,8 @@ def session(bench):
         "spark.sql.extensions":
             "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
         root: "org.apache.iceberg.spark.SparkCatalog", f"{root}.type": "rest",
-        f"{root}.uri": bench.world.node.uri, f"{root}.warehouse": "lake",
-        "spark.local.dir": os.path.join(bench.world.folder, "spark"),
+        f"{root}.uri": lake.uri, f"{root}.warehouse": "lake",
+        "spark.local.dir": os.path.join(lake.world.folder, "spark"),
         "spark.driver.memory": "6g", "spark.ui.enabled": "false",
         "spark.driver.bindAddress": "127.0.0.1", "spark.driver.host": "127.0.0.1",
         "spark.sql.session.timeZone": "UTC"}).getOrCreate()
@@ -39,9 +39,9 @@ def call(spark, name, strategy):
 def run(bench, source, strategy):
     """Wall and CPU seconds; None when Spark is not installed."""
     if not os.path.isdir(HOME):
-        print("spark: not installed; ./dev setup engines installs it", file=sys.stderr)
+        print("spark: not installed; ./dev setup spark installs it", file=sys.stderr)
         return None
-    spark = session(bench)
+    spark = session(bench.lake)
     try:
         small = bench.write(f"warm_{strategy}", 200000, 6, bench.columns)
         call(spark, small.name()[1], strategy)

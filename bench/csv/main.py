@@ -6,19 +6,19 @@ bench/README.md has the method. Standard output is one JSON object for each line
 """
 
 import argparse
-import json
 import os
 import statistics
 import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path += [os.path.join(ROOT, each) for each in ("test/support", "demo")]
+sys.path += [os.path.join(ROOT, each) for each in ("bench", "test/support", "demo")]
 
 import duckdb  # noqa: E402
 import runner  # noqa: E402
 from lake import Lake  # noqa: E402
 from node import TARN  # noqa: E402
+from rounds import Lines  # noqa: E402
 from world import World  # noqa: E402
 
 ROW_BYTES = 110
@@ -39,11 +39,8 @@ print(used.ru_utime + used.ru_stime, used.ru_maxrss)
 sys.exit(code > 0)"""
 SUMS = """SELECT count(*), sum(hash(id, customer, city, amount, quantity, day, seen, paid, note))
     FROM {}"""
-
-
-def report(case: str, metric: str, value: float, unit: str) -> None:
-    print(json.dumps({"bench": "csv", "case": case, "metric": metric, "value": round(value, 3),
-                      "unit": unit}), file=sys.__stdout__, flush=True)
+LINES = Lines("csv")
+report = LINES.value
 
 
 def run(variables: dict[str, str], *command: str) -> tuple[float, float]:
@@ -69,8 +66,8 @@ def measure(megabytes: int, repeat: int) -> None:
     for side, name in enumerate(("tarn", "DuckDB")):
         report(f"{name}, {case}", "cpu", statistics.median(each[side][0] for each in rounds), "s")
         report(f"{name}, {case}", "peak", max(each[side][1] for each in rounds), "MiB")
-    report("tarn over DuckDB", "cpu_ratio_duckdb",
-           statistics.median(ours[0] / peer[0] for ours, peer in rounds), "ratio")
+    LINES.median("tarn over DuckDB", "cpu_ratio_duckdb",
+                 [ours[0] / peer[0] for ours, peer in rounds])
 
 
 def main() -> int:

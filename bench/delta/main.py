@@ -6,7 +6,6 @@ bench/README.md has the method. Standard output is one JSON object for each line
 """
 
 import argparse
-import json
 import os
 import statistics
 import subprocess
@@ -17,24 +16,21 @@ from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path += [os.path.join(ROOT, each)
-             for each in ("test/delta", "test/support", "test/cluster", "demo")]
+             for each in ("bench", "test/delta", "test/support", "test/cluster", "demo")]
 
 import deltalake  # noqa: E402
 import both  # noqa: E402
 import runner  # noqa: E402
 from large_log import add_files, make_table  # noqa: E402
+from rounds import ROUNDS, Lines, in_turns  # noqa: E402
 
 MEASURED = ("import os, sys; used = os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ),"
             " 0)[2]; print(used.ru_utime + used.ru_stime, used.ru_maxrss)")
 DELTALAKE = ("import sys, time, deltalake; before = time.process_time(); "
              "count = deltalake.DeltaTable(sys.argv[1]).get_add_actions().num_rows; "
              "print(count, time.process_time() - before)")
-
-
-def report(case: str, metric: str, value: float, unit: str) -> float:
-    print(json.dumps({"bench": "delta", "case": case, "metric": metric, "value": round(value, 3),
-                      "unit": unit}), file=sys.__stdout__, flush=True)
-    return value
+LINES = Lines("delta")
+report = LINES.value
 
 
 def run(*command: str) -> tuple[list[str], float, float]:
@@ -46,14 +42,22 @@ def run(*command: str) -> tuple[list[str], float, float]:
     return printed, float(seconds), int(peak) / 1024
 
 
-def replay(case: str, folder: str, files: int) -> float:
-    (count,), ours, peak = run(f"{ROOT}/build/bench/delta-replay", f"file://{folder}")
-    (their_count, theirs), _, their_peak = run(sys.executable, "-c", DELTALAKE, folder)
-    assert int(count) == int(their_count) == files, (count, their_count)
-    report(case, "replay_cpu_s", ours, "s")
-    report(case, "replay_peak", peak, "MiB")
-    report(case, "replay_peak_deltalake", their_peak, "MiB")
-    return report(case, "replay_cpu_ratio_deltalake", float(theirs) / max(ours, 0.01), "ratio")
+def replay(case: str, folder: str, files: int) -> None:
+    def ours() -> tuple[float, float]:
+        (count,), seconds, peak = run(f"{ROOT}/build/bench/delta-replay", f"file://{folder}")
+        assert int(count) == files, count
+        return seconds, peak
+
+    def theirs() -> tuple[float, float]:
+        (count, seconds), _, peak = run(sys.executable, "-c", DELTALAKE, folder)
+        assert int(count) == files, count
+        return float(seconds), peak
+    rounds = in_turns(ROUNDS, ours, theirs)
+    LINES.median(case, "replay_cpu_s", [own[0] for own, _ in rounds], "s")
+    LINES.median(case, "replay_peak", [own[1] for own, _ in rounds], "MiB")
+    LINES.median(case, "replay_peak_deltalake", [peer[1] for _, peer in rounds], "MiB")
+    LINES.median(case, "replay_cpu_ratio_deltalake",
+                 [peer[0] / max(own[0], 0.01) for own, peer in rounds])
 
 
 def node_cpu_ms(lake: Any) -> float:

@@ -80,13 +80,14 @@ static struct bench_value *add_value(struct bench *bench, struct str case_name, 
                                      const char *unit)
 {
     struct bench_value *value = ARENA_NEW(bench->arena, struct bench_value);
-    if (value == NULL)
+    double *values = ARENA_ARRAY(bench->arena, double, bench->repeat);
+    if (value == NULL || values == NULL)
         return NULL;
     value->case_name = arena_copy(bench->arena, case_name);
     value->metric = metric;
     value->unit = unit;
     value->capacity = bench->repeat;
-    value->values = ARENA_ARRAY(bench->arena, double, value->capacity);
+    value->values = values;
     if (bench->last == NULL)
         bench->first = value;
     else
@@ -103,7 +104,7 @@ void bench_record(struct bench *bench, struct str case_name, const char *metric,
         return;
     if (entry == NULL)
         entry = add_value(bench, case_name, metric, unit);
-    if (entry != NULL && entry->values != NULL && entry->count < entry->capacity)
+    if (entry != NULL && entry->count < entry->capacity)
         entry->values[entry->count++] = value;
 }
 
@@ -152,6 +153,11 @@ static void print_lines(struct bench *bench)
         jw_raw(&w, bench_text(bench, "%.6g", median(value->values, value->count)));
         jw_key(&w, "unit");
         jw_cstr(&w, value->unit);
+        if (value->count > 1) { /* median has sorted them */
+            jw_put_raw(&w, "min", bench_text(bench, "%.6g", value->values[0]));
+            jw_put_raw(&w, "max", bench_text(bench, "%.6g", value->values[value->count - 1]));
+            jw_put_u64(&w, "rounds", value->count);
+        }
         jw_end(&w);
         buf_byte(&line, '\n');
         (void)fwrite(line.data, 1, line.size, bench->cli->out);
@@ -160,17 +166,23 @@ static void print_lines(struct bench *bench)
 
 static void report(struct bench *bench)
 {
-    static const char *const titles[] = {"case", "metric", "#median", "unit", "#of"};
+    static const char *const titles[] = {"case", "metric", "#median", "unit",
+                                         "#of",  "#min",   "#max"};
     struct print_table table;
     if (bench->cli->format == CLI_JSON) {
         print_lines(bench);
         return;
     }
-    print_table_init(&table, bench->cli, titles, 5);
+    print_table_init(&table, bench->cli, titles, COUNTOF(titles));
     for (struct bench_value *value = bench->first; value != NULL; value = value->next) {
-        const struct str cells[5] = {value->case_name, str_from(value->metric),
-                                     number_text(bench, median(value->values, value->count)),
-                                     str_from(value->unit), bench_text(bench, "%zu", value->count)};
+        double middle = median(value->values, value->count); /* which sorts them */
+        const struct str cells[] = {value->case_name,
+                                    str_from(value->metric),
+                                    number_text(bench, middle),
+                                    str_from(value->unit),
+                                    bench_text(bench, "%zu", value->count),
+                                    number_text(bench, value->values[0]),
+                                    number_text(bench, value->values[value->count - 1])};
         print_table_row(&table, cells);
     }
     (void)print_table_end(&table);
@@ -235,7 +247,7 @@ static void default_options(struct bench *bench, const struct benchmark *benchma
     const uint32_t *chosen = bench->quick ? quick_sizes : sizes;
     bench->size_count = bench->quick ? COUNTOF(quick_sizes) : COUNTOF(sizes);
     memcpy(bench->sizes, chosen, bench->size_count * sizeof chosen[0]);
-    bench->repeat = bench->quick ? 1 : 3;
+    bench->repeat = bench->quick ? 1 : 5;
     bench->seconds = bench->quick ? 0.3 : benchmark->seconds;
     bench->tables = bench->quick ? 300 : 100000;
 }

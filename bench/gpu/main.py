@@ -7,19 +7,20 @@ bench/README.md has the method. Standard output is one JSON object for each line
 
 import argparse
 import contextlib
-import json
 import os
 import statistics
 import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path += [os.path.join(ROOT, each) for each in ("test/gpu", "test/compact", "test/support")]
+sys.path += [os.path.join(ROOT, each)
+             for each in ("bench", "test/gpu", "test/compact", "test/support")]
 
 import duckdb  # noqa: E402
 import fleet  # noqa: E402
 import pages  # noqa: E402
 from machines import Site, site  # noqa: E402
+from rounds import Lines  # noqa: E402
 
 # Events with keys, numbers, few and many texts.
 EVENTS = """SELECT i AS id, TIMESTAMP '2026-01-01' + INTERVAL (i * 37) MILLISECOND AS seen,
@@ -28,12 +29,8 @@ EVENTS = """SELECT i AS id, TIMESTAMP '2026-01-01' + INTERVAL (i * 37) MILLISECO
     'city ' || hash(i, 4) % 3000 AS city, hash(i, 5) % 7 = 0 AS is_new,
     '/shop/items/' || hash(i, 6) % 900 || '?session=' || hex(hash(i // 9, 7)) AS url
     FROM range({}, {}) r(i)"""
-
-
-def report(case: str, metric: str, value: float, unit: str) -> float:
-    print(json.dumps({"bench": "gpu", "case": case, "metric": metric, "value": round(value, 3),
-                      "unit": unit}), flush=True)
-    return value
+LINES = Lines("gpu")
+report = LINES.value
 
 
 def scan_seconds(files: list[str]) -> float:
@@ -67,8 +64,8 @@ def layouts(rows: int) -> None:
         sizes = {name: sum(map(os.path.getsize, each)) for name, each in files.items()}
         for name, prefix in ("gpu", "layout"), ("polars", "polars_layout"):
             report("goals", f"{prefix}_size_ratio", sizes[name] / sizes["usual"], "ratio")
-            report("goals", f"{prefix}_scan_ratio",
-                   statistics.median(run[name] / run["usual"] for run in runs), "ratio")
+            LINES.median("goals", f"{prefix}_scan_ratio",
+                         [run[name] / run["usual"] for run in runs])
 
 
 def placement(tasks: int) -> None:

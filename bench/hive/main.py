@@ -6,6 +6,7 @@ bench/README.md has the method. Standard output is one JSON object for each line
 """
 
 import argparse
+import functools
 import json
 import os
 import statistics
@@ -17,34 +18,28 @@ from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path += [os.path.join(ROOT, each)
-             for each in ("test/hive", "test/delta", "test/support", "test/cluster", "demo")]
+             for each in ("bench", "test/hive", "test/delta", "test/support", "test/cluster",
+                          "demo")]
 
 import door  # noqa: E402
 import java  # noqa: E402
 import runner  # noqa: E402
 from both import rows  # noqa: E402
 import files  # noqa: E402
+from rounds import ROUNDS, Lines, in_turns  # noqa: E402
 
 SHOPS = 1000
 FILTERS = {"first key": ('day = "d1007" and shop < 100', 100),
            "second key": ('shop = 7 and day < "d1100"', 100)}
-
-
-def report(case: str, metric: str, value: float, unit: str) -> float:
-    print(json.dumps({"bench": "hive", "case": case, "metric": metric, "value": round(value, 3),
-                      "unit": unit}), file=sys.__stdout__, flush=True)
-    return value
+LINES = Lines("hive")
 
 
 def median_ms(seconds: float, once: Callable[[], float]) -> float:
-    """The first two thirds of the time warm the server. `once` returns its own time."""
-    def during(span: float) -> list[float]:
-        end, times = time.monotonic() + span, [once()]
-        while time.monotonic() < end:
-            times.append(once())
-        return times
-    during(seconds * 2 / 3)
-    return statistics.median(during(seconds / 3)) * 1000
+    """`once` returns its own time."""
+    end, times = time.monotonic() + seconds, [once()]
+    while time.monotonic() < end:
+        times.append(once())
+    return statistics.median(times) * 1000
 
 
 def timed(call: Callable[[], object]) -> float:
@@ -115,36 +110,46 @@ def fill_by_sql(server: Any, hive: Any, days: int) -> None:
           for each in ("PARTITIONS", "PARTITION_KEY_VALS"))])
 
 
-def measure_one(name: str, server: Any, fill: Callable[[Any, Any, int], None], days: int,
-                seconds: float) -> dict[str, float]:
+def prepare(name: str, server: Any, fill: Callable[[Any, Any, int], None],
+            days: int) -> dict[str, Callable[[], float]]:
+    """Makes the tables, and returns each kind of call."""
     hive = door.client(server.hive_port)
     hive.create_database(door.t.Database("ns", locationUri=f"file:{server.root}/ns"))
-    commit = Committer(server.hive_port)
-    found = {"get_table": median_ms(seconds, lambda: timed(lambda: door.get(hive, "t"))),
-             "commit": median_ms(seconds, commit)}
+    calls = {"get_table": lambda: timed(lambda: door.get(hive, "t")),
+             "commit": Committer(server.hive_port)}
     print(f"{name}: making {days * SHOPS:,} partitions", file=sys.stderr)
     # Outside the warehouse tarn makes no folder for each partition.
     hive.create_table(door.table("p", "day string, shop int", f"file:{runner.scratch('tarn-p-')}",
                                  EXTERNAL="TRUE", DO_NOT_UPDATE_STATS="true"))
     fill(server, hive, days)
-    for case, (text, count) in FILTERS.items():
-        def once(text: str = text, count: int = count) -> float:
-            before = time.perf_counter()
-            assert len(hive.get_partitions_by_filter("ns", "p", text, -1)) == count
-            return time.perf_counter() - before
-        found[f"filter on the {case}"] = median_ms(seconds / 3, once)
-    return {what: report(name, what, value, "ms") for what, value in found.items()}
+
+    def select(text: str, count: int) -> float:
+        before = time.perf_counter()
+        assert len(hive.get_partitions_by_filter("ns", "p", text, -1)) == count
+        return time.perf_counter() - before
+    return calls | {f"filter on the {case}": functools.partial(select, *each)
+                    for case, each in FILTERS.items()}
+
+
+def compare(what: str, seconds: float, ours: Callable[[], float],
+            theirs: Callable[[], float]) -> list[float]:
+    """The ratio of each round. Hive gets two thirds of the time to warm up."""
+    median_ms(seconds * 2 / 3, theirs)
+    span = seconds / 3 / ROUNDS
+    rounds = in_turns(ROUNDS, lambda: median_ms(span / 4, ours), lambda: median_ms(span, theirs))
+    for side, name in enumerate(("tarn", "Hive 4.0.0")):
+        LINES.median(name, what, [each[side] for each in rounds], "ms")
+    return [peer / own for own, peer in rounds]
 
 
 def measure(days: int, seconds: float) -> None:
-    with java.metastore(["-Xmx8g"]) as server:
-        theirs = measure_one("Hive 4.0.0", server, fill_by_sql, days, seconds)
-    with door.started() as lake:
-        ours = measure_one("tarn", lake, fill_by_api, days, seconds / 4)
-    ratios = {what: theirs[what] / ours[what] for what in ours}
-    report("Hive over tarn", "get_table_ratio", ratios.pop("get_table"), "ratio")
-    report("Hive over tarn", "commit_ratio", ratios.pop("commit"), "ratio")
-    report("Hive over tarn", "partitions_ratio", min(ratios.values()), "ratio")
+    with java.metastore(["-Xmx8g"]) as server, door.started() as lake:
+        theirs = prepare("Hive 4.0.0", server, fill_by_sql, days)
+        ours = prepare("tarn", lake, fill_by_api, days)
+        ratios = {what: compare(what, seconds, ours[what], theirs[what]) for what in ours}
+    LINES.median("Hive over tarn", "get_table_ratio", ratios.pop("get_table"))
+    LINES.median("Hive over tarn", "commit_ratio", ratios.pop("commit"))
+    LINES.median("Hive over tarn", "partitions_ratio", min(ratios.values(), key=statistics.median))
 
 
 def main() -> int:

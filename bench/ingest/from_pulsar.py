@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import subprocess
 import sys
 from collections.abc import Iterator
 
@@ -10,9 +11,19 @@ from stage import PARTITIONS, ROOT, Stage, click
 
 sys.path.append(os.path.join(ROOT, "test", "pulsar"))
 
-from pulsar_broker import LIBRARY, Pulsar  # noqa: E402
+from pulsar_broker import JARS, LIBRARY, Pulsar  # noqa: E402
 
 NOW = "2026-01-31T12:00:00.000Z"
+
+
+def fill(address: str, topic: str, numbers: range) -> None:
+    done = subprocess.run(
+        ["java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", os.path.join(JARS, "*"),
+         os.path.join(ROOT, "bench", "ingest", "Fill.java"), address, topic],
+        input="".join(click(number, NOW) + "\n" for number in numbers), text=True, check=False,
+        capture_output=True)
+    if done.stdout.split()[-1:] != [str(len(numbers))]:
+        raise AssertionError(f"Pulsar has not stored all messages: {done.stdout}{done.stderr}")
 
 
 @contextlib.contextmanager
@@ -26,8 +37,7 @@ def filled(here: Stage, topic: str, count: int) -> Iterator[tuple[str, ...]]:
         for partition in range(PARTITIONS):
             name = f"{topic}-partition-{partition}"
             broker.admin("PUT", f"persistent/public/default/{name}/subscription/kept")
-            broker.produce(name, (click(number, NOW).encode()
-                                  for number in range(partition, count, PARTITIONS)), batch=1000)
+            fill(broker.address, name, range(partition, count, PARTITIONS))
         yield "--brokers", broker.address, "--pulsar-admin", broker.admin_url
     finally:
         broker.kill()

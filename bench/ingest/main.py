@@ -8,6 +8,7 @@ The method is in bench/README.md. Standard output is one JSON object for each li
 import argparse
 import bisect
 import concurrent.futures
+import operator
 import os
 import random
 import statistics
@@ -19,9 +20,11 @@ from typing import Any
 
 import from_pulsar
 from connect import Connect
-from stage import (PARTITIONS, PATIENCE_S, ROOT, Stage, cpu_seconds, peak_mib, report, rows_of, say,
-                   stage)
+from stage import (LINES, PARTITIONS, PATIENCE_S, ROOT, Stage, cpu_seconds, peak_mib, report,
+                   rows_of, say, stage)
 from waiting import until  # stage.py has put its folder on the path
+
+from rounds import ROUNDS  # isort: skip
 
 COMMIT_S = 10
 
@@ -35,15 +38,14 @@ def until_more(table: Any, rows: int) -> int:
 # --- throughput ---
 
 def tarn_throughput(here: Stage, name: str, count: int,
-                    source: tuple[str, ...] = ()) -> tuple[float, float, float]:
-    """CPU seconds of the worker's whole life and of the node, seconds by the clock, peak MiB."""
+                    source: tuple[str, ...] = ()) -> tuple[float, float]:
+    """CPU seconds of the worker's whole life and of the node, and peak MiB."""
     table = here.make_table(name)
     node = here.node.process.pid
-    worker, began, node_cpu = here.worker(), time.monotonic(), cpu_seconds(node)
+    worker, node_cpu = here.worker(), cpu_seconds(node)
     here.pipeline(name, "clicks", COMMIT_S, source=source)
     until(lambda: rows_of(table) == count, "tarn has all rows", PATIENCE_S, pause=0.25)
-    figures = (cpu_seconds(worker.pid) + cpu_seconds(node) - node_cpu, time.monotonic() - began,
-               peak_mib(worker.pid))
+    figures = cpu_seconds(worker.pid) + cpu_seconds(node) - node_cpu, peak_mib(worker.pid)
     here.tarn("pipeline", "pause", name)
     worker.terminate()
     if here.count(name) != (count, count):
@@ -51,42 +53,45 @@ def tarn_throughput(here: Stage, name: str, count: int,
     return figures
 
 
-def connect_throughput(here: Stage, count: int) -> float:
-    """Messages per CPU second once the JVM is warm: from the first commit with rows to the last
-    but one. The node's time is not counted."""
-    table = here.make_table("connect")
-    connect = Connect(here, "connect", "clicks", COMMIT_S)
+def connect_throughput(here: Stage, name: str, count: int) -> tuple[float, float]:
+    """CPU seconds for all messages at the pace of the warm JVM, and peak MiB. That pace is from the
+    first commit with rows to the last but one. The node's time is not counted."""
+    table = here.make_table(name)
+    connect = Connect(here, name, "clicks", COMMIT_S)
     commits = [(0, 0.0)]
     while commits[-1][0] < count:
         rows = until_more(table, commits[-1][0])
         commits.append((rows, cpu_seconds(connect.process.pid)))
         say(f"Connect has {rows} rows")
-    report("connect", "peak_memory", peak_mib(connect.process.pid), "MiB")
+    peak = peak_mib(connect.process.pid)
     connect.process.kill()
     first, last = (commits[1], commits[-2]) if len(commits) > 3 else (commits[0], commits[-1])
-    return (last[0] - first[0]) / (last[1] - first[1])
+    return count * (last[1] - first[1]) / (last[0] - first[0]), peak
 
 
 def throughput(here: Stage, options: argparse.Namespace) -> None:
-    say(f"producing {options.messages} messages")
+    say(f"producing {options.messages} messages for Kafka")
     count, size = here.produce(here.broker.create_topic("clicks", PARTITIONS), 0, options.messages)
-    runs, others = [], []
+    runs: dict[str, list[tuple[float, float]]] = {"tarn": [], "tarn from Pulsar": []}
+    say("producing them for Pulsar")
     with from_pulsar.filled(here, "clicks", count) as source:
         for n in range(options.repeat):
-            runs.append(tarn_throughput(here, f"tarn{n}", count))
-            others.append(tarn_throughput(here, f"pulsar{n}", count, source))
-    cpu, _, memory = (statistics.median(each) for each in zip(*runs, strict=True))
-    report("tarn", "messages_per_cpu_s", count / cpu, "1/s")
-    report("tarn", "ingest_mb_s_core", size / 1e6 / cpu, "MB/s")
-    report("tarn", "peak_memory", memory, "MiB")
-    other_cpu, _, other_memory = (statistics.median(each) for each in zip(*others, strict=True))
-    report("tarn from Pulsar", "messages_per_cpu_s", count / other_cpu, "1/s")
-    report("tarn from Pulsar", "peak_memory", other_memory, "MiB")
-    report("tarn from Pulsar", "ingest_cpu_ratio_kafka", cpu / other_cpu, "ratio")
+            say(f"round {n + 1} of {options.repeat}")
+            runs["tarn"].append(tarn_throughput(here, f"tarn{n}", count))
+            runs["tarn from Pulsar"].append(tarn_throughput(here, f"pulsar{n}", count, source))
+            if not options.alone:
+                runs.setdefault("connect", []).append(
+                    connect_throughput(here, f"connect{n}", count))
+    cpu = {case: [seconds for seconds, _ in rounds] for case, rounds in runs.items()}
+    for case, rounds in runs.items():
+        LINES.median(case, "messages_per_cpu_s", [count / each for each in cpu[case]], "1/s")
+        LINES.median(case, "peak_memory", [peak for _, peak in rounds], "MiB")
+    LINES.median("tarn", "ingest_mb_s_core", [size / 1e6 / each for each in cpu["tarn"]], "MB/s")
+    LINES.median("tarn from Pulsar", "ingest_cpu_ratio_kafka",
+                 list(map(operator.truediv, cpu["tarn"], cpu["tarn from Pulsar"])))
     if not options.alone:
-        theirs = connect_throughput(here, count)
-        report("connect", "messages_per_cpu_s", theirs, "1/s")
-        report("tarn", "ingest_cpu_ratio_connect", count / cpu / theirs, "ratio")
+        LINES.median("tarn", "ingest_cpu_ratio_connect",
+                     list(map(operator.truediv, cpu["connect"], cpu["tarn"])))
 
 
 # --- freshness ---
@@ -219,7 +224,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench ingest", description=__doc__)
     parser.add_argument("case", nargs="?", default="throughput", choices=[*cases, "upserts"])
     parser.add_argument("--messages", type=int, default=5_000_000, help="of the case throughput")
-    parser.add_argument("--repeat", type=int, default=3, help="runs of tarn; the median counts")
+    parser.add_argument("--repeat", type=int, default=ROUNDS, help="rounds of the case throughput")
     parser.add_argument("--promise", type=int, nargs="+", default=[2, 60], help="in seconds")
     parser.add_argument("--kills", type=int, default=3, help="after the one in the first commit")
     parser.add_argument("--alone", action="store_true", help="without Kafka Connect")

@@ -2,7 +2,6 @@
 """What the measurements of ingest share: a broker, a node, the messages, and tarn's side."""
 
 import contextlib
-import json
 import os
 import subprocess
 import sys
@@ -14,11 +13,12 @@ from typing import Any
 import pyarrow
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path += [os.path.join(ROOT, "demo"), os.path.join(ROOT, "test", "support")]
+sys.path += [os.path.join(ROOT, each) for each in ("bench", "demo", "test/support")]
 
 from broker import Broker  # noqa: E402
 from engines import duckdb_connection, pyiceberg_catalog  # noqa: E402
 from node import Node  # noqa: E402
+from rounds import Lines  # noqa: E402
 
 PARTITIONS = 4
 PATIENCE_S = 900
@@ -30,11 +30,8 @@ SCHEMA = pyarrow.schema([
     ("country", pyarrow.string()), ("amount", pyarrow.float64()), ("quantity", pyarrow.int32()),
     ("mobile", pyarrow.bool_()), ("_kafka_partition", pyarrow.int32()),
     ("_kafka_offset", pyarrow.int64())])
-
-
-def report(case: str, metric: str, value: float, unit: str) -> None:
-    print(json.dumps({"bench": "ingest", "case": case, "metric": metric,
-                      "value": round(value, 3), "unit": unit}), flush=True)
+LINES = Lines("ingest")
+report = LINES.value
 
 
 def say(text: str) -> None:

@@ -27,13 +27,15 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(ROOT, "test", "clients"), HERE]
+sys.path[:0] = [os.path.join(ROOT, "test", "clients"), HERE, os.path.dirname(HERE)]
 
 import harness  # noqa: E402
 import java  # noqa: E402
 import table as tables  # noqa: E402
 from pyiceberg.expressions import AlwaysTrue, LessThan  # noqa: E402
+from rounds import ROUNDS, Lines, in_turns  # noqa: E402
 
+LINES = Lines("plan")
 AHEAD = 2  # pages on their way
 COLD, KEPT = ["--limits.answer-cache", "0"], ["--limits.answer-cache", "1GiB"]
 
@@ -75,14 +77,11 @@ def node_cpu_s(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def timed(pid, rounds, function):
-    """Medians of wall and CPU seconds, and the result."""
-    found, result = [], None
-    for _ in range(rounds + 1):
-        start, cpu = time.perf_counter(), time.process_time() + node_cpu_s(pid)
-        result = function()
-        found.append((time.perf_counter() - start, time.process_time() + node_cpu_s(pid) - cpu))
-    return [statistics.median(column) for column in zip(*found[1:])], result
+def timed(pid, function):
+    """Wall seconds, CPU seconds of this process and the node, and the result."""
+    start, cpu = time.perf_counter(), time.process_time() + node_cpu_s(pid)
+    result = function()
+    return time.perf_counter() - start, time.process_time() + node_cpu_s(pid) - cpu, result
 
 
 def java_seconds(target, table, limit, rounds):
@@ -96,69 +95,53 @@ def memory_kib(pid):
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
 
 
-def emit(metric: str, value: float, unit: str, **fields: object) -> None:
-    """One line. Its main figure also stands as `value`, which bench/report.py reads."""
-    print(json.dumps({"bench": "plan", **fields, "metric": metric, "value": value, "unit": unit}),
-          flush=True)
+def tell_rate(planner: str, case: str, files: int, seconds: list[float]) -> None:
+    LINES.median(case, f"files planned by {planner}", [files / each for each in seconds], "1/s")
 
 
-class Results:
-    """What each planner took for each case, and that all found the same files."""
-
-    def __init__(self, files):
-        self.files, self.spent, self.paths = files, {}, {}
-
-    def add(self, planner, case, spent, paths=None, **more):
-        """`spent`: wall seconds and, if known, CPU seconds."""
-        if paths is not None and sorted(paths) != self.paths.setdefault(case, sorted(paths)):
-            raise SystemExit(f"{case}: {planner} finds other files than those before it")
-        self.spent[planner, case] = spent
-        rate = round(self.files / spent[0])
-        emit(f"files planned by {planner}", rate, "1/s", case=case, planner=planner,
-             files=self.files, matching=len(self.paths[case]), files_per_s=rate, **more)
-
-    def compare(self, case):
-        """How often tarn plans while the others plan once."""
-        cold = self.spent["tarn", case]
-        ratios = {"cpu_ratio_pyiceberg": self.spent["pyiceberg", case][1] / cold[1]}
-        for other in ("pyiceberg", "java"):
-            if (other, case) in self.spent:
-                ratios[f"plan_ratio_{other}"] = self.spent[other, case][0] / cold[0]
-        ratios = {name: round(ratio, 1) for name, ratio in ratios.items()}
-        emit("cpu_ratio_pyiceberg", ratios["cpu_ratio_pyiceberg"], "ratio", case=case, **ratios)
+def beside_pyiceberg(target, table, options, case, filters):
+    """Both plan in turn, and must find the same files. Returns tarn's wall seconds."""
+    pid, scan = target.node.process.pid, table.scan(row_filter=filters[0])
+    ours = functools.partial(timed, pid, functools.partial(Planner(target, table).plan, filters[1]))
+    theirs = functools.partial(timed, pid,
+                               lambda: [task.file.file_path for task in scan.plan_files()])
+    if sorted(ours()[2][0]) != sorted(theirs()[2]):
+        raise SystemExit(f"{case}: tarn and PyIceberg find different files")
+    rounds = in_turns(options.rounds, lambda: ours()[:2], lambda: theirs()[:2])
+    for side, planner in enumerate(("tarn", "pyiceberg")):
+        tell_rate(planner, case, options.files, [each[side][0] for each in rounds])
+    for at, metric in enumerate(("plan_ratio_pyiceberg", "cpu_ratio_pyiceberg")):
+        LINES.median(case, metric, [peer[at] / own[at] for own, peer in rounds])
+    return statistics.median(own[0] for own, _ in rounds)
 
 
 def measure(target, table, options):
     """Each case by everyone; the node runs without and with memory for answers."""
-    limit, rounds = options.files * tables.ROWS // 10, options.rounds
-    results = Results(options.files)
+    limit = options.files * tables.ROWS // 10
     cases = {"all": (AlwaysTrue(), True),
              "tenth": (LessThan("id", limit), {"type": "lt", "term": "id", "value": limit})}
-    for planner, arguments in (("tarn", COLD), ("tarn again", KEPT)):
-        target.node.extra = arguments
-        target.restart()
-        for case, (_, row_filter) in cases.items():
-            plan = functools.partial(Planner(target, table).plan, row_filter)
-            spent, (paths, requests) = timed(target.node.process.pid, rounds, plan)
-            results.add(planner, case, spent, paths, requests=requests,
-                        node_peak_kib=memory_kib(target.node.process.pid))
-    for case, (row_filter, _) in cases.items():
-        scan = table.scan(row_filter=row_filter)
-        spent, tasks = timed(target.node.process.pid, max(1, rounds // 2),
-                             lambda s=scan: list(s.plan_files()))
-        results.add("pyiceberg", case, spent, [task.file.file_path for task in tasks])
+    target.node.extra = COLD
+    target.restart()
+    cold = [beside_pyiceberg(target, table, options, *each) for each in cases.items()]
+    LINES.value("all", "node_peak", memory_kib(target.node.process.pid), "KiB")
+    target.node.extra = KEPT
+    target.restart()
+    for case, (_, row_filter) in cases.items():
+        plan = functools.partial(Planner(target, table).plan, row_filter)
+        seconds = [timed(target.node.process.pid, plan)[0] for _ in range(options.rounds + 1)]
+        tell_rate("tarn again", case, options.files, seconds[1:])
     if options.java:
-        for case, seconds in zip(cases, java_seconds(target, table, limit, rounds)):
-            results.add("java", case, (seconds,))
-    for case in cases:
-        results.compare(case)
+        for case, ours, theirs in zip(cases, cold,
+                                      java_seconds(target, table, limit, options.rounds)):
+            tell_rate("java", case, options.files, [theirs])
+            LINES.value(case, "plan_ratio_java", theirs / ours, "ratio")
 
 
 def main():
     arguments = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     arguments.add_argument("--files", type=int, default=200000)
     arguments.add_argument("--per-manifest", type=int, default=10000)
-    arguments.add_argument("--rounds", type=int, default=5)
+    arguments.add_argument("--rounds", type=int, default=ROUNDS)
     arguments.add_argument("--java", action="store_true", help="measure the Java client too")
     arguments.add_argument("--json", action="store_true", help="the output is JSON anyway")
     options = arguments.parse_args()

@@ -2,19 +2,16 @@
 """What the parts of the benchmark need: a lake, a copy, and the form of a result."""
 
 import contextlib
-import json
 import tempfile
 from collections.abc import Iterator
 from typing import Any
 
 from lake import Lake
+from rounds import Lines
 from world import World
 
-
-def say(case: str, metric: str, value: float, unit: str) -> None:
-    """One line of the result."""
-    print(json.dumps({"bench": "replica", "case": case, "metric": metric,
-                      "value": float(f"{value:.4g}"), "unit": unit}), flush=True)
+LINES = Lines("replica")
+say = LINES.value
 
 
 @contextlib.contextmanager

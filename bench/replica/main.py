@@ -13,12 +13,13 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / each) for each in ("test/support", "test/scale", "bench/compact",
+sys.path += [str(ROOT / each) for each in ("bench", "test/support", "test/scale", "bench/compact",
                                             "test/delta", "test/replica", "demo")]
 
 import lag  # noqa: E402
 import rewriting  # noqa: E402
 import throughput  # noqa: E402
+from rounds import ROUNDS  # noqa: E402
 
 
 def main() -> None:
@@ -28,7 +29,7 @@ def main() -> None:
     parser.add_argument("--only", choices=parts)
     parser.add_argument("--mib", type=int, default=1024,
                         help="of the large files together; the small ones have a quarter")
-    parser.add_argument("--rounds", type=int, default=3, help="copies by each program")
+    parser.add_argument("--rounds", type=int, default=ROUNDS, help="runs of each program")
     parser.add_argument("--files", type=int, default=1_000_000, help="of the rewritten table")
     parser.add_argument("--seconds", type=int, default=60, help="of commits beside a standby")
     parser.add_argument("--data", default="/dev/shm", help="where all servers keep their files")

@@ -8,16 +8,16 @@ import os
 import pathlib
 import re
 import subprocess
+import tempfile
 import threading
 import time
-import types
 from collections.abc import Iterator
 from typing import Any
 
 import fastavro
 import large
 import spark
-from copies import copy, cpu_seconds, new_lake, processes, say
+from copies import LINES, copy, cpu_seconds, new_lake, processes, say
 from lake import Lake
 
 
@@ -89,51 +89,55 @@ def watched(lake: Lake) -> Iterator[list[float]]:
         watcher.join()
 
 
-def spark_seconds(lake: Lake, files: int) -> float:
-    """The CPU time of Spark's process during the call, after the same call on a smaller table."""
-    add_manifests(lake, "warm", new_table(lake, "warm"), max(1, files // 20))
-    world = types.SimpleNamespace(node=lake.world.nodes[0], folder=lake.world.folder)
-    session = spark.session(types.SimpleNamespace(world=world))
+def spark_seconds(lake: Lake, session: Any, name: str) -> float:
+    """The CPU time of Spark's process during the call."""
     stat = pathlib.Path(f"/proc/{session.sparkContext._gateway.proc.pid}/stat")
 
     def used() -> float:
         ticks = stat.read_text().rsplit(")", 1)[1].split()[11:13]
         return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-    try:
-        for name in "warm", "t":
-            source, before = lake.table(name).location(), used()
-            session.sql(f"CALL lake.system.rewrite_table_path(table => 'ns.{name}', "
-                        f"source_prefix => '{source}', target_prefix => 's3://copy/{name}', "
-                        f"staging_location => 'file://{world.folder}/staged/{name}')").collect()
+    source, before = lake.table(name).location(), used()
+    with tempfile.TemporaryDirectory(dir=lake.world.folder) as staged:
+        session.sql(f"CALL lake.system.rewrite_table_path(table => 'ns.{name}', "
+                    f"source_prefix => '{source}', target_prefix => 's3://copy/{name}', "
+                    f"staging_location => 'file://{staged}/{name}')").collect()
         return used() - before
-    finally:
-        session.stop()
 
 
-def measure(options: argparse.Namespace) -> None:
+def one_round(files: int) -> dict[str, float]:
     """The copy exists before the large snapshot, so that its data files can be put in place."""
     with new_lake() as lake:
         lake.catalog.create_namespace("ns")
         lake.new_warehouse("far").catalog.create_namespace("ns")
         table = new_table(lake, "t")
         target = copy(lake, "t", "far")["location"]
-        add_manifests(lake, "t", table, options.files)
+        add_manifests(lake, "t", table, files)
         place_files(lake, "t", table["location"], target)
         lake.world.stop()  # The node forgets the plan, whose memory is not the copy's.
         lake.world.start()
         before = cpu_seconds(lake)
         with watched(lake) as samples:
             result = copy(lake, "t", "far")
-        ours = cpu_seconds(lake) - before
-        assert (result["files"], result["files-found"]) == (0, options.files), result
-        say(f"the metadata of {options.files} files, tarn", "cpu_seconds", ours, "s")
-        theirs = spark_seconds(lake, options.files)
-        say(f"the metadata of {options.files} files, Spark", "cpu_seconds", theirs, "s")
+        found = {"tarn": cpu_seconds(lake) - before, "peak": max(samples)}
+        assert (result["files"], result["files-found"]) == (0, files), result
+        add_manifests(lake, "warm", new_table(lake, "warm"), max(1, files // 20))
+        with spark.session(lake) as session:
+            spark_seconds(lake, session, "warm")
+            found["Spark"] = spark_seconds(lake, session, "t")
         source = lake.table("t")
         large.add_small_files(source, 1)
         result = copy(lake, "t", "far")
         assert result["files"] == 1, result
         manifests = len(source.current_snapshot().manifests(source.io))
-    say("goals", "rewrite_cpu_ratio_spark", theirs / ours, "ratio")
-    say("goals", "peak_mib", max(samples), "MiB")
-    say("goals", "follow_read_share", result["manifests-read"] / manifests, "ratio")
+    return found | {"share": result["manifests-read"] / manifests}
+
+
+def measure(options: argparse.Namespace) -> None:
+    rounds = [one_round(options.files) for _ in range(options.rounds)]
+    for name in "tarn", "Spark":
+        LINES.median(f"the metadata of {options.files} files, {name}", "cpu_seconds",
+                     [each[name] for each in rounds], "s")
+    LINES.median("goals", "rewrite_cpu_ratio_spark",
+                 [each["Spark"] / each["tarn"] for each in rounds])
+    say("goals", "peak_mib", max(each["peak"] for each in rounds), "MiB")
+    say("goals", "follow_read_share", max(each["share"] for each in rounds), "ratio")

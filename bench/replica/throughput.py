@@ -15,7 +15,7 @@ from typing import Any
 import minio
 import pyarrow as pa
 from boto3.s3.transfer import TransferConfig
-from copies import copy, cpu_seconds, new_lake, say
+from copies import LINES, copy, cpu_seconds, new_lake, say
 from lake import Lake
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.typedef import Record
@@ -100,13 +100,12 @@ def measure(options: argparse.Namespace) -> None:
             location = new_table(source, servers["near"], name, count, size)
             rounds = [one_round(source, servers, name, location, f"{name}{number}")
                       for number in range(options.rounds)]
-            speeds = {}
             for program in "tarn", "rclone":
                 wall, cpu = map(statistics.median, zip(*(each[program] for each in rounds)))
-                speeds[program] = count * size / MIB / wall
-                say(f"{count} {name} files, {program}", "throughput", speeds[program], "MiB/s")
+                speed = count * size / MIB / wall
+                say(f"{count} {name} files, {program}", "throughput", speed, "MiB/s")
                 say(f"{count} {name} files, {program}", "cpu_seconds", cpu, "s")
-            ratios.append(speeds["tarn"] / speeds["rclone"])
+            ratios.append([each["rclone"][0] / each["tarn"][0] for each in rounds])
     for server in servers.values():
         server.process.kill()
-    say("goals", "copy_ratio_rclone", min(ratios), "ratio")
+    LINES.median("goals", "copy_ratio_rclone", min(ratios, key=statistics.median))

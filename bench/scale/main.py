@@ -10,6 +10,7 @@ Standard output is one JSON object for each line.
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -25,7 +26,8 @@ from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "test", "scale"))
-sys.path += [os.path.join(ROOT, each) for each in ("bench/plan", "bench/delta", "test/delta")]
+sys.path += [os.path.join(ROOT, each)
+             for each in ("bench", "bench/plan", "bench/delta", "test/delta")]
 
 import java  # noqa: E402
 import large  # noqa: E402
@@ -33,14 +35,16 @@ import leading  # noqa: E402
 import many  # noqa: E402
 import pyarrow as pa  # noqa: E402
 import pyarrow.compute as pc  # noqa: E402
-from figures import planned, say  # noqa: E402
+from figures import LINES, planned, say  # noqa: E402
 from compactions import Compactions  # noqa: E402
+from rounds import ROUNDS, in_turns  # noqa: E402
 
 Figures = dict[str, float]
 READ_ALL = ("plan all", "plan one value", "compact --dry-run", "expire a compaction",
             "orphans --dry-run", "purge")
 REMOVALS = ("compact one changed partition", "expire a compaction", "orphans --dry-run")
-PLANS = ("plan one day", "plan one value", "plan all")
+JAVA_RATIOS = {"plan all": "plan_cpu_ratio_java", "expire appends": "expiry_cpu_ratio_java",
+               "expire a compaction": "expiry_cpu_ratio_java_compaction"}
 PARTS = ("large", "meter", "workers", "tables", "leader", "follow")
 
 
@@ -111,29 +115,54 @@ def purge(lake: Any, table: Any) -> None:
         time.sleep(0.05)
 
 
-def with_java(lake: Any, table: Any, files: int) -> Figures:
-    """The CPU seconds of Iceberg's library for the same plans and expiries."""
-    def run(work: str) -> tuple[float, int]:
-        seconds, found = java.run(os.path.join(ROOT, "bench", "scale", "JavaScale.java"),
-                                  lake.uri, "lake", work)
-        return float(seconds), int(found)
-    plans = {name: run(name) for name in PLANS}
-    assert plans["plan all"][1] == files + 1, plans
-    found = {name: seconds for name, (seconds, _) in plans.items()}
+def java_seconds(lake: Any, work: str) -> tuple[float, int]:
+    """The CPU time of Iceberg's library, and the files that it has found or deleted."""
+    seconds, found = java.run(os.path.join(ROOT, "bench", "scale", "JavaScale.java"), lake.uri,
+                              "lake", work)
+    return float(seconds), int(found)
+
+
+def expiries(lake: Any, table: Any, day: int,
+             expire: Callable[[list[str]], float]) -> tuple[float, float]:
+    """The CPU seconds to expire six appends, and then their compaction."""
     since = table.refresh().current_snapshot().sequence_number
-    small = large.add_small_files(table, 6, large.DAYS + 1)
-    found["expire appends"], _ = run("expire")
+    small = large.add_small_files(table, 6, day)
+    appends = expire([])
     lake.compact("t", limits={"since-sequence-number": since})
-    large.add_small_files(table, 1, large.DAYS + 2)  # Java deletes with the compaction's snapshot
-    found["expire a compaction"], _ = run("expire")
+    large.add_small_files(table, 1, day + 1)  # Java deletes with the compaction's snapshot
+    compaction = expire(small)
     assert not any(map(os.path.exists, small))
-    for name, seconds in found.items():
-        say(f"{name}, Java, {files} files", "cpu_seconds", seconds, "s")
-    return found
+    return appends, compaction
 
 
-def one_size(lake: Any, files: int, listed: float,
-             only: tuple[str, ...] = ()) -> tuple[dict[str, Figures], float]:
+def beside_java(lake: Any, table: Any, worker: Any, files: int) -> None:
+    """The plan of all files and the expiries, by tarn and by Iceberg's library in turn."""
+    node, days = lake.world.nodes[0], itertools.count(large.DAYS + 1, 2)
+
+    def ours() -> tuple[float, ...]:
+        def expire(gone: list[str]) -> float:
+            spent, _ = measure_both(node, worker, lambda: large.expire(lake, table, gone))
+            return spent["cpu_seconds"]
+        return (measure(node, lambda: plan(lake, {}))["cpu_seconds"],
+                *expiries(lake, table, next(days), expire))
+
+    def theirs() -> tuple[float, ...]:
+        seconds, found = java_seconds(lake, "plan all")
+        assert found > files, found
+        return seconds, *expiries(lake, table, next(days),
+                                  lambda _: java_seconds(lake, "expire")[0])
+    # Each round changes the table, so no plan is answered from the node's cache.
+    rounds = in_turns(ROUNDS, ours, theirs)
+    for at, (name, metric) in enumerate(JAVA_RATIOS.items()):
+        LINES.median(f"{name}, Java, {files} files", "cpu_seconds",
+                     [peer[at] for _, peer in rounds], "s")
+        LINES.median("goals", metric, [peer[at] / max(own[at], 0.01) for own, peer in rounds])
+    for name in "plan one day", "plan one value":
+        say(f"{name}, Java, {files} files", "cpu_seconds", java_seconds(lake, name)[0], "s")
+
+
+def one_size(lake: Any, files: int, listed: float, only: tuple[str, ...] = (),
+             has_peer: bool = False) -> tuple[dict[str, Figures], float]:
     """The figures of each operation, and the megabytes of the table's manifests."""
     table = large.make(lake, "t", files, int(files * listed))
     since, node = table.current_snapshot().sequence_number, lake.world.nodes[0]
@@ -174,9 +203,8 @@ def one_size(lake: Any, files: int, listed: float,
     for name, (process, work) in operations.items():
         if only and name not in only:
             continue
-        if name == "purge":
-            for other, seconds in with_java(lake, table, files).items():
-                found[other]["java_ratio"] = seconds / max(found[other]["cpu_seconds"], 0.01)
+        if name == "purge" and has_peer:
+            beside_java(lake, table, worker, files)
         found[name], leader = measure_both(node, worker, work) if process is both else \
             (measure(process, work), {})
         for case, figures in (name, found[name]), (f"{name}, the leader's part", leader):
@@ -218,17 +246,15 @@ def large_tables(options: argparse.Namespace) -> None:
     sizes = []
     for files in options.files // 10, options.files:
         with new_lake(options.data) as lake:
-            sizes.append(one_size(lake, files, options.listed))
+            sizes.append(one_size(lake, files, options.listed, has_peer=files == options.files))
     (tenth, _), (whole, size) = sizes
     say("goals", "peak_mib", max(each["peak_mib"] for each in whole.values()), "MiB")
     say("goals", "growth_10x",
         max(whole[name]["cpu_seconds"] / tenth[name]["cpu_seconds"] for name in READ_ALL), "ratio")
     say("goals", "care_read_share", whole["compact one changed partition"]["read_mb"] / size,
         "ratio")
-    say("goals", "plan_cpu_ratio_java", whole["plan all"]["java_ratio"], "ratio")
     for suffix, name in ("", "expire appends"), ("_compaction", "expire a compaction"):
         say("goals", f"expiry_read_share{suffix}", whole[name]["read_mb"] / size, "ratio")
-        say("goals", f"expiry_cpu_ratio_java{suffix}", whole[name]["java_ratio"], "ratio")
 
 
 def meter(lake: Any, files: int) -> None:

@@ -28,11 +28,12 @@ from collections.abc import Callable
 from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path[:0] = [os.path.join(ROOT, "test", each) for each in ("cluster", "tracing")]
+sys.path[:0] = [os.path.join(ROOT, each) for each in ("test/cluster", "test/tracing", "bench")]
 
 import harness  # noqa: E402
 import traced  # noqa: E402
 from collector import Collector  # noqa: E402
+from rounds import Lines  # noqa: E402
 
 TURN = 25
 SCHEMA = {"type": "struct", "schema-id": 0, "fields": [
@@ -139,10 +140,8 @@ def measure(subjects: list[Subject], case: str, requests: int) -> list[float]:
     return one_round(subjects, Subject.commit, [[each.table(warehouse) for each in subjects]
                                                 for _ in range(requests // TURN)])
 
-
-def tell(case: str, metric: str, value: float, unit: str) -> None:
-    print(json.dumps({"bench": "tracing", "case": case, "metric": metric, "value": round(value, 4),
-                      "unit": unit}), flush=True)
+LINES = Lines("tracing")
+tell = LINES.value
 
 
 def run(binary: str, counts_instructions: bool, rounds: int, requests: int) -> None:
@@ -162,8 +161,8 @@ def run(binary: str, counts_instructions: bool, rounds: int, requests: int) -> N
                 tell(case, f"{name}_off", statistics.median(each[0] for each in seen), unit)
                 tell(case, f"{name}_traced", statistics.median(each[1] for each in seen), unit)
                 for at, label in ((1, "traced"), (2, "off")):
-                    tell(case, f"{name}_{label}_over_off",
-                         statistics.median(each[at] / each[0] for each in seen), "ratio")
+                    LINES.median(case, f"{name}_{label}_over_off",
+                                 [each[at] / each[0] for each in seen])
             assert not any(each.node.events("publish.failed") for each in subjects)
             assert collector.spans and traced.items(subjects[1].node, "dropped") == 0
         finally:

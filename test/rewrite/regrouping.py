@@ -55,7 +55,8 @@ def check_statistics(path):
         for at in range(ours.num_columns):
             found, wanted = ours.column(at).statistics, theirs.column(at).statistics
             assert ours.column(at).num_values == theirs.column(at).num_values
-            assert found.null_count == ours.column(at).num_values - wanted.num_values, (found, wanted)
+            nulls = ours.column(at).num_values - wanted.num_values
+            assert found.null_count == nulls, (found, wanted)
             if found.has_min_max:
                 assert (found.min, found.max) == (wanted.min, wanted.max), (found, wanted)
             else:  # floats have no bounds beside a NaN
@@ -112,7 +113,7 @@ def check_random_files(engine, folder, seed):
 
 
 def test_random_files_are_regrouped(engine, folder):
-    """Any schema, in the encodings and codecs of PyArrow. UUIDs lack their mark, and need DuckDB."""
+    """Any schema, in the encodings and codecs of PyArrow. Unmarked UUIDs need DuckDB."""
     first, own = int(os.environ.get("SEED", "1")), 0
     seeds = range(first, first + int(os.environ.get("TABLES", "60")))
     for seed in seeds:

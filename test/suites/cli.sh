@@ -272,7 +272,7 @@ cp "$folder/said" "$folder/lines"
 check "bench peers could do everything" 1 "" grep "^error" "$folder/lines"
 check "bench peers, not a list" 2 "is not NAME=SCRIPT" "$TARN" bench peers --quick --catalogs self
 stop_node
-line='^{"bench":.*"case":.*"metric":.*"value":[-0-9.e+]*,"unit":".*"}$'
+line='^{"bench":.*"case":.*"metric":.*"value":[-0-9.e+]*,"unit":".*".*}$'
 for name in commit history load list start soak access; do
     check "bench $name" 0 '"bench":"'$name'"' "$TARN" bench $name --quick --json
     cp "$folder/said" "$folder/lines"
