@@ -99,6 +99,7 @@ static void add_index(struct arena *arena, struct parquet_file *file)
     if (is_ok(relabel_footer(arena, file, file, NULL, &tail)) && tail.size > 0 &&
         is_ok(parquet_open(arena, tail, file->footer_offset + (int64_t)tail.size, NULL, &again)))
         ASSERT(again.rows == file->rows);
+    (void)is_ok(relabel_disputed_bounds(arena, file, NULL, &tail));
     if (!is_ok(offset_index_add(arena, file, read_bytes, file, NULL, &tail)) || tail.size == 0)
         return;
     status result =

@@ -12,8 +12,8 @@
 /*
  * Returns the bytes that replace those from `file->footer_offset` on. *out is empty if no chunk
  * gets a filter. `properties` are the table's, with write.parquet.bloom-filter-*. A chunk stays as
- * it is if it has a filter, or if cells.h does not know its compression.
- * INVALID, TOO_LARGE, NOMEM, and the failures of the source.
+ * it is if it has a filter, if cells.h does not know its compression, or if it stores decimals in
+ * more bytes than they need. INVALID, TOO_LARGE, NOMEM, and the failures of the source.
  */
 status bloom_add(struct arena *arena, const struct parquet_file *file,
                  struct parquet_source *source, const struct schema *schema,

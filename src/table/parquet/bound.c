@@ -291,3 +291,9 @@ struct str bound_single_value(struct arena *arena, const struct parquet_column *
     *out_no_memory |= value.data == NULL;
     return value;
 }
+
+bool bound_uuids_are_disputed(struct str lower, struct str upper)
+{
+    return lower.size != 16 || upper.size != 16 || ((lower.data[0] ^ upper.data[0]) & 0x80) != 0 ||
+           ((lower.data[8] ^ upper.data[8]) & 0x80) != 0;
+}

@@ -5,7 +5,7 @@
  * Lists and maps have Parquet's three levels. Types: https://iceberg.apache.org/spec/#parquet
  *
  * I1  A chunk with NaNs has no bounds: for some readers NaN is above all numbers, and they would
- *     skip it wrongly.
+ *     skip it wrongly. Nor has a chunk of UUIDs whose order is disputed (bound.h).
  * I2  If any chunk has several pages, all chunks have an offset index. It lies behind the last row
  *     group, so that readers find each page without walking the headers of those before it.
  */
@@ -162,6 +162,8 @@ static enum schema_type type_of(const struct parquet_column *column)
 {
     if (bound_is_real(column))
         return SCHEMA_DOUBLE;
+    if (column->logical == PARQUET_UUID)
+        return SCHEMA_UUID;
     return column->logical == PARQUET_STRING ? SCHEMA_STRING : SCHEMA_BINARY;
 }
 
@@ -214,7 +216,10 @@ static struct thrift_value statistics(struct maker *maker, const struct leaf *le
     parts[STATISTICS_NULLS] = i64(STATISTICS_NULLS, pages->nulls);
     if (lake_class_of(leaf->type) == LAKE_CLASS_F64)
         parts[STATISTICS_NANS] = i64(STATISTICS_NANS, pages->nans);
-    if (pages->has_bounds && pages->nans == 0) {
+    bool is_disputed =
+        leaf->type == SCHEMA_UUID && bound_uuids_are_disputed(parquet_bytes_view(&pages->lower),
+                                                              parquet_bytes_view(&pages->upper));
+    if (pages->has_bounds && pages->nans == 0 && !is_disputed) {
         add_bound(maker, leaf, pages, false, parts);
         add_bound(maker, leaf, pages, true, parts);
     }

@@ -251,14 +251,6 @@ static struct range add_chunks(const struct parquet_file *file, size_t column,
     return range;
 }
 
-/* Whether readers disagree on the order: some compare uuids as two signed numbers, others as
- * bytes. */
-static bool is_disputed(struct str lower, struct str upper)
-{
-    return lower.size != 16 || upper.size != 16 || ((lower.data[0] ^ upper.data[0]) & 0x80) != 0 ||
-           ((lower.data[8] ^ upper.data[8]) & 0x80) != 0;
-}
-
 static bool describe_column(struct arena *arena, const struct parquet_file *file, size_t column,
                             const struct metrics_column *as, struct data_metric *out)
 {
@@ -279,7 +271,7 @@ static bool describe_column(struct arena *arena, const struct parquet_file *file
         out->lower = bound_single_value(arena, about, as, range.lower, false, &no_memory);
     if (range.upper.data != NULL && !range.has_no_upper)
         out->upper = bound_single_value(arena, about, as, range.upper, true, &no_memory);
-    if (as->type == SCHEMA_UUID && is_disputed(out->lower, out->upper))
+    if (as->type == SCHEMA_UUID && bound_uuids_are_disputed(out->lower, out->upper))
         out->lower = out->upper = (struct str){NULL, 0};
     return !no_memory;
 }

@@ -4,6 +4,7 @@
  */
 #include "table/parquet/relabel.h"
 
+#include "table/parquet/bound.h"
 #include "table/parquet/format.h"
 #include "table/parquet/move.h"
 
@@ -177,6 +178,52 @@ status relabel_plain_integers(struct arena *arena, const struct parquet_file *fi
     if (mover.no_memory)
         return NO_MEMORY(diag);
     if (elements == NULL || schema->parts != elements)
+        return OK;
+    buf_init(&tail, arena, PARQUET_FOOTER_BYTES_MAX);
+    move_finish(&tail, &footer);
+    *out = buf_view(&tail);
+    return buf_finish(&tail, "a Parquet footer", diag);
+}
+
+static bool has_disputed_bounds(const struct parquet_file *file, size_t group, size_t column)
+{
+    const struct thrift_value *groups = thrift_field(&file->footer, FILE_ROW_GROUPS, THRIFT_LIST);
+    const struct thrift_value *chunk =
+        &thrift_field(&groups->parts[group], GROUP_COLUMNS, THRIFT_LIST)->parts[column];
+    const struct thrift_value *statistics = thrift_field(
+        thrift_field(chunk, CHUNK_META, THRIFT_STRUCT), META_STATISTICS, THRIFT_STRUCT);
+    return file->columns[column].logical == PARQUET_UUID && statistics != NULL &&
+           bound_uuids_are_disputed(thrift_str(statistics, STATISTICS_MIN),
+                                    thrift_str(statistics, STATISTICS_MAX));
+}
+
+status relabel_disputed_bounds(struct arena *arena, const struct parquet_file *file,
+                               struct diag *diag, struct str *out)
+{
+    struct thrift_value footer = file->footer, *groups = NULL;
+    struct mover mover = {.arena = arena};
+    struct buf tail;
+    *out = STR("");
+    for (size_t i = 0; i < file->row_group_count; i++) {
+        struct thrift_value *chunks = NULL;
+        for (size_t k = 0; k < file->column_count; k++) {
+            if (!has_disputed_bounds(file, i, k))
+                continue;
+            if (groups == NULL &&
+                (groups = thrift_own_list(arena, &footer, FILE_ROW_GROUPS)) == NULL)
+                return NO_MEMORY(diag);
+            if (chunks == NULL &&
+                (chunks = thrift_own_list(arena, &groups[i], GROUP_COLUMNS)) == NULL)
+                return NO_MEMORY(diag);
+            struct thrift_value *statistics = thrift_own_field(
+                arena, thrift_own_field(arena, &chunks[k], CHUNK_META, THRIFT_STRUCT),
+                META_STATISTICS, THRIFT_STRUCT);
+            if (statistics == NULL ||
+                keep_fields(&mover, statistics, 1U << STATISTICS_NULLS) == NULL)
+                return NO_MEMORY(diag);
+        }
+    }
+    if (groups == NULL)
         return OK;
     buf_init(&tail, arena, PARQUET_FOOTER_BYTES_MAX);
     move_finish(&tail, &footer);

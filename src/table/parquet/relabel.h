@@ -23,3 +23,7 @@ status relabel_footer(struct arena *arena, const struct parquet_file *file,
  * no column has it. NOMEM. */
 status relabel_plain_integers(struct arena *arena, const struct parquet_file *file,
                               struct diag *diag, struct str *out);
+/* The same bytes without the bounds of UUIDs whose order is disputed (bound.h). *out is empty if no
+ * chunk has such bounds. NOMEM. */
+status relabel_disputed_bounds(struct arena *arena, const struct parquet_file *file,
+                               struct diag *diag, struct str *out);

@@ -140,6 +140,8 @@ status compact_finish_footer(const struct compact_job *job, const char *path, st
     TRY(local.env->ops->file_open(local.env, path, ENV_OPEN_WRITE, diag, &local.file));
     TRY_OUT(result, relabel_plain_integers(arena, file, diag, &tail));
     TRY_OUT(result, replace_footer(&local, tail, arena, diag, file));
+    TRY_OUT(result, relabel_disputed_bounds(arena, file, diag, &tail));
+    TRY_OUT(result, replace_footer(&local, tail, arena, diag, file));
     TRY_OUT(result,
             bloom_add(arena, file, &local.source, table->schema, table->properties, diag, &tail));
     TRY_OUT(result, replace_footer(&local, tail, arena, diag, file));
