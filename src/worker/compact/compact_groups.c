@@ -38,7 +38,7 @@ static status do_group(struct compact_job *job, const struct compact_group *grou
                        struct arena *arena, struct diag *diag, struct compact_made *out)
 {
     if (group->way == COMPACT_SPLICE) {
-        status joined = compact_splice(job, group, arena, diag, out);
+        status joined = compact_splice(job, group, true, arena, diag, out);
         if (joined.code != STATUS_UNSUPPORTED)
             return joined;
         diag_reset(diag);
@@ -49,7 +49,8 @@ static status do_group(struct compact_job *job, const struct compact_group *grou
 /* Files that cannot be decoded can still be joined, unless they have deletes that need decoding. */
 static bool can_join(const struct compact_group *group)
 {
-    bool can = group->way == COMPACT_REWRITE && group->file_count > 1;
+    bool can =
+        (group->way == COMPACT_REWRITE || group->way == COMPACT_SPLICE) && group->file_count > 1;
     for (size_t i = 0; i < group->file_count; i++)
         can &= !group->files[i].must_decode;
     return can;
@@ -68,7 +69,7 @@ static status run_group(struct compact_job *job, const struct compact_group *gro
         return OK;
     TRY(compact_judge(job, group, result, arena, diag, &all));
     if (all && can_join(group))
-        *out_done = is_ok(compact_splice(job, group, arena, &second, out));
+        *out_done = is_ok(compact_splice(job, group, false, arena, &second, out));
     if (all && !*out_done)
         TRY(compact_refuse_group(job, group, diag_message(diag, result.code), &second));
     diag_reset(diag);

@@ -254,8 +254,8 @@ status compact_read_footer(const struct compact_job *job, struct str path, const
  * thread. */
 status compact_read_page_index(const struct compact_job *job, struct str path, struct arena *arena,
                                struct diag *diag, struct parquet_file *file);
-/* Gives a local file from the engine plain integers, Bloom filters and an offset index. `file` is
- * its footer, before and after. */
+/* Gives a local file from the engine the types and bounds that all readers understand, Bloom
+ * filters and an offset index. `file` is its footer, before and after. */
 status compact_finish_footer(const struct compact_job *job, const char *path, struct arena *arena,
                              struct diag *diag, struct parquet_file *file);
 /* Makes the manifest entry of a new file. */
@@ -320,9 +320,11 @@ bool compact_lacks_row_ids(const struct compact_job *job);
 status compact_run_groups(struct compact_job *job, const struct compact_plan *plan,
                           struct diag *diag);
 
-/* Everything lives in the arena. UNSUPPORTED: these files cannot be joined this way. */
+/* Everything lives in the arena. UNSUPPORTED: these files cannot be joined this way, or
+ * `needs_large_groups` is set and their footers show small row groups. */
 status compact_splice(struct compact_job *job, const struct compact_group *group,
-                      struct arena *arena, struct diag *diag, struct compact_made *out);
+                      bool needs_large_groups, struct arena *arena, struct diag *diag,
+                      struct compact_made *out);
 status compact_rewrite(struct compact_job *job, const struct compact_group *group,
                        struct arena *arena, struct diag *diag, struct compact_made *out);
 

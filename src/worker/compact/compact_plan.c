@@ -111,6 +111,13 @@ static bool is_worth_it(const struct compact_rules *rules, const struct run *run
     return makes_progress(rules, run);
 }
 
+bool compact_has_large_groups(const struct compact_rules *rules, uint64_t bytes, uint64_t rows,
+                              uint64_t row_groups)
+{
+    uint64_t count = u64_max(row_groups, 1);
+    return bytes / count >= rules->row_group_bytes_min || rows / count >= rules->row_group_rows_min;
+}
+
 static enum compact_way way_of(const struct compact_rules *rules, const struct run *run)
 {
     if (is_leaving(rules, run->files))
@@ -122,8 +129,7 @@ static enum compact_way way_of(const struct compact_rules *rules, const struct r
     for (size_t i = 0; i < run->count; i++)
         if (is_too_large(rules, &run->files[i]))
             return COMPACT_REWRITE; /* it has to be cut */
-    return run->bytes / run->row_groups >= rules->row_group_bytes_min ||
-                   run->rows / run->row_groups >= rules->row_group_rows_min
+    return compact_has_large_groups(rules, run->bytes, run->rows, run->row_groups)
                ? COMPACT_SPLICE
                : COMPACT_REWRITE;
 }

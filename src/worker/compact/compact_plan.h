@@ -101,6 +101,9 @@ status compact_plan_make(const struct compact_rules *rules, struct compact_file 
                          size_t file_count, struct arena *arena, struct diag *diag,
                          struct compact_plan *out);
 bool compact_is_candidate(const struct compact_rules *rules, const struct compact_file *file);
+/* Whether so many row groups are large enough, on average, to be copied. */
+bool compact_has_large_groups(const struct compact_rules *rules, uint64_t bytes, uint64_t rows,
+                              uint64_t row_groups);
 /* How many output files this many bytes make. */
 uint64_t compact_outputs(const struct compact_rules *rules, uint64_t size_bytes);
 const char *compact_left_name(enum compact_left left);

@@ -11,6 +11,7 @@
 struct splice {
     struct compact_job *job;
     const struct compact_group *group;
+    bool needs_large_groups;
     struct arena *arenas; /* one for each input: they are read side by side */
     struct parquet_file *files;
 };
@@ -53,6 +54,23 @@ static status compose(struct splice *splice, const struct splice_plan *plan, str
                                           diag);
 }
 
+/* The plan knew only the sizes of the files, which include their Bloom filters. Spark gives each of
+ * those 1 MiB. */
+static bool has_small_groups(const struct splice *splice)
+{
+    uint64_t bytes = 0, file_bytes = 0, rows = 0, groups = 0;
+    for (size_t i = 0; i < splice->group->file_count; i++) {
+        const struct parquet_file *file = &splice->files[i];
+        for (size_t k = 0; k < file->row_group_count; k++)
+            bytes += (uint64_t)file->row_groups[k].size_bytes;
+        file_bytes += (uint64_t)file->size_bytes;
+        rows += (uint64_t)file->rows;
+        groups += file->row_group_count;
+    }
+    return bytes < file_bytes / 2 &&
+           !compact_has_large_groups(&splice->job->rules, bytes, rows, groups);
+}
+
 static status join(struct splice *splice, struct arena *arena, struct diag *diag,
                    struct compact_made *out)
 {
@@ -65,6 +83,8 @@ static status join(struct splice *splice, struct arena *arena, struct diag *diag
         return FAIL(diag, NOMEM, "no memory to join %zu files", count);
     TRY(compact_read_deleted(job, out, arena, diag));
     TRY(parallel_run(job->fetchers, count, read_footer, splice, diag));
+    if (splice->needs_large_groups && has_small_groups(splice))
+        return FAIL(diag, UNSUPPORTED, "the row groups are too small to be copied");
     for (size_t i = 0; i < count; i++)
         inputs[i] = (struct splice_input){.file = &splice->files[i],
                                           .first_row_id = out->inputs[i]->first_row_id,
@@ -81,10 +101,11 @@ static status join(struct splice *splice, struct arena *arena, struct diag *diag
 }
 
 status compact_splice(struct compact_job *job, const struct compact_group *group,
-                      struct arena *arena, struct diag *diag, struct compact_made *out)
+                      bool needs_large_groups, struct arena *arena, struct diag *diag,
+                      struct compact_made *out)
 {
     size_t count = group->file_count;
-    struct splice splice = {.job = job, .group = group};
+    struct splice splice = {.job = job, .group = group, .needs_large_groups = needs_large_groups};
     if (job->snapshot.tracked != NULL)
         return FAIL(diag, UNSUPPORTED, "copied row groups would lose Delta's row ids");
     if (job->rules.rewrite_all && delta_mode_of(job->table.metadata->properties) != DELTA_OFF)

@@ -65,14 +65,17 @@ status rewrite__choose_codec(struct rewrite_job *job)
 }
 
 /* Estimates a row's size in the library's memory from the uncompressed size of the largest
- * inputs. */
-static status row_memory(struct rewrite_job *job, uint64_t *out)
+ * input, and its size in a file from the compressed one. */
+static status measure_row(struct rewrite_job *job, uint64_t *out_memory, uint64_t *out_stored)
 {
     struct buf sql;
     ASSERT(job->inputs.files.count > 0);
     buf_init(&sql, job->arena, REWRITE_SQL_BYTES_MAX);
-    buf_str(&sql, STR("SELECT (sum(row_group_bytes) / greatest(sum(row_group_num_rows), 1))::BIGINT"
-                      " FROM parquet_metadata("));
+    buf_str(&sql,
+            STR("SELECT (sum(row_group_bytes) / greatest(sum(row_group_num_rows), 1))::BIGINT,"
+                " (sum(row_group_compressed_bytes) / greatest(sum(row_group_num_rows), 1))"
+                "::BIGINT"
+                " FROM parquet_metadata("));
     const struct file *largest = &job->inputs.files.files[0];
     for (size_t i = 1; i < job->inputs.files.count; i++)
         largest = job->inputs.files.files[i].size_bytes > largest->size_bytes
@@ -80,10 +83,11 @@ static status row_memory(struct rewrite_job *job, uint64_t *out)
                       : largest;
     sql_text(&sql, largest->input->path);
     buf_str(&sql, STR(") WHERE column_id = 0"));
-    int64_t unpacked = 0;
-    status result = rewrite__numbers(job, &sql, &unpacked, 1);
+    int64_t sizes[2] = {0, 0};
+    status result = rewrite__numbers(job, &sql, sizes, COUNTOF(sizes));
+    *out_stored = sizes[1] > 0 ? (uint64_t)sizes[1] : UINT64_MAX;
     /* Text with a dictionary in Parquet still takes 16 bytes in each row. */
-    *out = (uint64_t)i64_max(unpacked, 1) + 16 * job->inputs.table.child_count;
+    *out_memory = (uint64_t)i64_max(sizes[0], 1) + 16 * job->inputs.table.child_count;
     return result;
 }
 
@@ -120,14 +124,16 @@ static void choose_gpu_group(struct rewrite_job *job, uint64_t live_rows, uint64
  * file, but each thread must be able to hold two groups in memory. */
 static status choose_row_group(struct rewrite_job *job, uint64_t live_rows)
 {
-    uint64_t wanted = job->rewrite->row_group_bytes, rows = 0, bytes = 0, row_bytes;
+    uint64_t wanted = job->rewrite->row_group_bytes, rows = 0, bytes = 0, row_bytes, stored;
     wanted = u64_min(wanted == 0 ? ROW_GROUP_BYTES : wanted, target_bytes(job->rewrite));
     for (size_t i = 0; i < job->inputs.files.count; i++) {
         rows += job->inputs.files.files[i].rows;
         bytes += job->inputs.files.files[i].size_bytes;
     }
-    TRY(row_memory(job, &row_bytes));
-    uint64_t by_size = wanted / u64_max(bytes / u64_max(rows, 1), 1);
+    TRY(measure_row(job, &row_bytes, &stored));
+    /* A file's size includes its Bloom filters, which can be far larger than its rows. */
+    uint64_t average = u64_max(bytes / u64_max(rows, 1), 1);
+    uint64_t by_size = wanted / (stored < average / 2 ? stored : average);
     uint64_t by_memory =
         job->engine->memory_bytes / (4 * (uint64_t)job->engine->threads) / row_bytes;
     uint64_t vectors = u64_min(by_size, by_memory) / VECTOR_ROWS;
