@@ -8,7 +8,10 @@
 #include "worker/duckdb/order.h"
 #include "worker/duckdb/slices.h"
 
-enum { REWRITE_SQL_BYTES_MAX = 64 << 20 };
+enum {
+    REWRITE_SQL_BYTES_MAX = 64 << 20,
+    VECTOR_ROWS = 2048 /* a row group has a multiple of so many rows */
+};
 #define REWRITE_IDENTITY "_tarn_row"
 
 struct rewrite_job {
@@ -30,7 +33,7 @@ struct rewrite_job {
     size_t output_capacity;
 };
 
-/* rewrite.c: writes o0 AS "id",o1 AS …: the columns of a new file. */
+/* rewrite_sql.c: writes o0 AS "id",o1 AS …: the columns of a new file. */
 void rewrite__names(const struct rewrite_job *job, bool with_identity, struct buf *sql);
 /* Sets job->codec. UNSUPPORTED. */
 status rewrite__choose_codec(struct rewrite_job *job);
