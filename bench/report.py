@@ -6,8 +6,9 @@
 
 Between the markers of bench/results.md each benchmark has a section: the machine this runs on, the
 commit that is checked out, and tables made from the files. The sections of the benchmarks in the
-files are replaced, the others stay. So give all parts of `ingest`, or of `scale`, in one call. The
-rows of docs/reference/benchmarks.md that headlines.py names get their new figure, too.
+files are replaced, the others stay. A file with a name like `scale-large.json` holds one part of a
+benchmark, which has a section of its own. The rows of docs/reference/benchmarks.md that
+headlines.py names get their new figure, too.
 """
 
 import json
@@ -89,10 +90,11 @@ def table_of(rows: list[Row]) -> str:
 
 
 def sections(results):
-    """For each bench its name and text."""
-    for bench in dict.fromkeys(row["bench"] for row in results):
-        tables = map(table_of, groups([row for row in results if row["bench"] == bench]))
-        yield bench, "\n".join([f"### {bench}\n", f"{machine()}.\n", *tables])
+    """For each benchmark or part its name and text."""
+    names = [f"{row['bench']} {row.get('part', '')}".strip() for row in results]
+    for name in dict.fromkeys(names):
+        tables = map(table_of, groups([row for row, its in zip(results, names) if its == name]))
+        yield name, "\n".join([f"### {name}\n", f"{machine()}.\n", *tables])
 
 
 def with_tables(page, results):
@@ -121,12 +123,18 @@ def with_headlines(page, results):
     return "\n".join(lines)
 
 
+def rows_of(path: pathlib.Path) -> list[Row]:
+    """The figures in a file, each with the part that the file's name gives."""
+    rows = [json.loads(line) for line in path.read_text().splitlines() if line.startswith("{")]
+    bench, _, part = path.stem.partition("-")
+    return [row | {"part": part} if row["bench"] == bench else row for row in rows]
+
+
 def main():
     """Reads the files and rewrites the pages."""
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    results = [json.loads(line) for name in sys.argv[1:] for line in open(name)
-               if line.startswith("{")]
+    results = [row for name in sys.argv[1:] for row in rows_of(pathlib.Path(name))]
     SUMMARY.write_text(with_headlines(SUMMARY.read_text(), results))
     TABLES.write_text(with_tables(TABLES.read_text(), results))
 

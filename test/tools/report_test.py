@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/report.py puts results into the tables, and knows the rows of the summary."""
 
+import json
 import pathlib
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
@@ -37,13 +39,21 @@ class Report(unittest.TestCase):
     def test_every_headline_has_its_table(self):
         page = report.TABLES.read_text()
         for bench, case, metric in report.HEADLINES.values():
-            section = page.split(f"\n### {bench}\n")[1].split("\n### ")[0]
+            section = "".join(each for each in page.split("\n### ") if each.split()[0] == bench)
             self.assertIn(f"| {case} |", section)
             self.assertIn(f"{metric} (", section)
 
     def test_a_headline_gets_its_figure_and_keeps_the_rest(self):
         page = f"| figure | measured | goal |\n| {LABEL} | 1 | ≤ 2 | `load` |\n| other | 1 | |\n"
         self.assertEqual(report.with_headlines(page, ROWS), page.replace("| 1 | ≤", "| 4,322 | ≤"))
+
+    def test_a_ratio_to_a_peer_needs_five_rounds_and_shows_their_range(self):
+        page = "| keep-alives per second over etcd's | 1 | ≥ 5 | `etcd` |"
+        row = {"bench": "etcd", "case": "tarn / etcd 3.7.3", "metric": "keepalive_ratio",
+               "value": 6, "unit": "ratio", "min": 5.5, "max": 7, "rounds": 5}
+        self.assertIn("| 6 (5.5 to 7) |", report.with_headlines(page, [row]))
+        with self.assertRaises(SystemExit):
+            report.with_headlines(page, [row | {"rounds": 4}])
 
     def test_a_table_is_replaced_and_others_stay(self):
         page = "# R\n<!-- results: begin. x -->\n\n### commit\n\nold\n\n### load\n\nold load\n\n" \
@@ -53,6 +63,16 @@ class Report(unittest.TestCase):
         self.assertIn("| 10000 snapshots, all | 4,322 |", made)
         self.assertNotIn("old load", made)
         self.assertTrue(made.endswith("<!-- results: end -->\ntail\n"))
+
+    def test_a_part_is_replaced_and_other_parts_stay(self):
+        page = "<!-- results: begin. x -->\n\n### load a\n\nold a\n\n### load b\n\nold b\n\n" \
+               "<!-- results: end -->\n"
+        with tempfile.TemporaryDirectory() as folder:
+            path = pathlib.Path(folder, "load-a.json")
+            path.write_text(json.dumps(ROWS[0]))
+            made = report.with_tables(page, report.rows_of(path))
+        self.assertNotIn("old a", made)
+        self.assertIn("| 4,322 |\n\n### load b\n\nold b\n", made)
 
 
 if __name__ == "__main__":
