@@ -59,6 +59,9 @@ def check_statistics(path):
             assert found.null_count == nulls, (found, wanted)
             if found.has_min_max:
                 assert (found.min, found.max) == (wanted.min, wanted.max), (found, wanted)
+            elif found.logical_type.type == "UUID" and wanted.has_min_max:
+                # Java orders the halves as signed numbers, so it reads these bounds differently.
+                assert any((wanted.min[i] ^ wanted.max[i]) & 0x80 for i in (0, 8)), wanted
             else:  # floats have no bounds beside a NaN
                 assert not wanted.has_min_max or found.physical_type == "DOUBLE", (found, wanted)
 
