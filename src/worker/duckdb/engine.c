@@ -78,7 +78,7 @@ static status open_database(struct engine *engine, const struct engine_options *
     return result;
 }
 
-static status execute_text(struct engine *engine, const char *text, struct diag *diag)
+status engine__execute_text(struct engine *engine, const char *text, struct diag *diag)
 {
     struct arena arena;
     struct buf sql;
@@ -102,7 +102,7 @@ static status set_in_connection(struct engine *engine, struct diag *diag)
     };
     status result = OK;
     for (size_t i = 0; i < COUNTOF(settings) && is_ok(result); i++)
-        result = execute_text(engine, settings[i], diag);
+        result = engine__execute_text(engine, settings[i], diag);
     return result;
 }
 
@@ -112,14 +112,14 @@ static status limit_scratch(struct engine *engine, uint64_t bytes, struct diag *
     char text[80];
     (void)snprintf(text, sizeof text, "SET max_temp_directory_size = '%lluB'",
                    (unsigned long long)bytes);
-    return execute_text(engine, text, diag);
+    return engine__execute_text(engine, text, diag);
 }
 
 status engine__set_threads(struct engine *engine, uint32_t threads, struct diag *diag)
 {
     char text[40];
     (void)snprintf(text, sizeof text, "SET threads = %u", threads);
-    return execute_text(engine, text, diag);
+    return engine__execute_text(engine, text, diag);
 }
 
 status engine_open(const struct engine_options *options, struct diag *diag, struct engine **out)

@@ -110,6 +110,7 @@ status engine__query(struct engine *engine, struct buf *sql, struct diag *diag,
                      struct engine_rows *out);
 /* Runs a statement to its end. */
 status engine__execute(struct engine *engine, struct buf *sql, struct diag *diag);
+status engine__execute_text(struct engine *engine, const char *text, struct diag *diag);
 /* False at the end. */
 status engine__next(struct engine_rows *rows, struct diag *diag, bool *out_found);
 /* Reads many rows at once: `size` rows, in the vectors of `chunk`. */

@@ -332,11 +332,11 @@ static status take_without_trust(struct result *result, const struct json *answe
                                  const int64_t wanted[FINDINGS], bool *out_are_good)
 {
     const struct rewrite_job *job = result->job;
-    struct buf off = statement(job, "SET disabled_optimizers = 'statistics_propagation'");
-    struct buf on = statement(job, "RESET disabled_optimizers");
-    TRY(engine__execute(job->engine, &off, job->diag));
+    TRY(engine__execute_text(job->engine, "SET disabled_optimizers = 'statistics_propagation'",
+                             job->diag));
     status taken = take_files(result, answer, wanted, out_are_good);
-    status reset = engine__execute(job->engine, &on, is_ok(taken) ? job->diag : NULL);
+    status reset = engine__execute_text(job->engine, "RESET disabled_optimizers",
+                                        is_ok(taken) ? job->diag : NULL);
     return is_ok(taken) ? reset : taken;
 }
 

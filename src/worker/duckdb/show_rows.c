@@ -124,9 +124,16 @@ status engine_show_live(struct engine *engine, const struct engine_rewrite *inpu
     struct inputs all;
     TRY(inputs_open(engine, inputs, arena, diag, &all));
     const struct scan scan = {.table = &all.table, .files = &all.files, .sources = all.sources};
-    status result = show_scan(engine, &scan, choice, arena, diag, left, w);
+    /* If a condition in the Parquet reader is true of all values of a struct's field, the library
+     * replaces it with "the struct is not NULL". That lets in rows whose field is NULL. */
+    status result =
+        engine__execute_text(engine, "SET disabled_optimizers = 'filter_pushdown'", diag);
+    if (is_ok(result))
+        result = show_scan(engine, &scan, choice, arena, diag, left, w);
+    status reset =
+        engine__execute_text(engine, "RESET disabled_optimizers", is_ok(result) ? diag : NULL);
     inputs_close(engine);
-    return result;
+    return is_ok(result) ? reset : result;
 }
 
 /* --- two sets of rows --- */
