@@ -21,16 +21,17 @@ struct benchmark {
     const char *name;
     int (*run)(struct bench *bench);
     uint32_t minutes; /* time limit */
+    uint32_t repeat;  /* by default; a published ratio between two servers needs five rounds */
     double seconds;   /* of one measurement, by default */
 };
 
 static const struct benchmark benchmarks[] = {
-    {"commit", bench_commit, 15, 4},       {"history", bench_history, 20, 4},
-    {"load", bench_load, 15, 4},           {"list", bench_list, 15, 4},
-    {"start", bench_start, 15, 4},         {"reference", bench_reference, 30, 8},
-    {"peers", bench_peers, 60, 4},         {"scheduler", bench_scheduler, 15, 4},
-    {"manifests", bench_manifests, 15, 4}, {"soak", bench_soak, 15, 3600},
-    {"access", bench_access, 15, 4},
+    {"commit", bench_commit, 15, 3, 4},       {"history", bench_history, 20, 3, 4},
+    {"load", bench_load, 15, 3, 4},           {"list", bench_list, 15, 3, 4},
+    {"start", bench_start, 15, 3, 4},         {"reference", bench_reference, 30, 5, 8},
+    {"peers", bench_peers, 60, 5, 4},         {"scheduler", bench_scheduler, 15, 3, 4},
+    {"manifests", bench_manifests, 15, 3, 4}, {"soak", bench_soak, 15, 3, 3600},
+    {"access", bench_access, 15, 5, 4},
 };
 
 uint64_t bench_now_ns(const struct bench *bench)
@@ -247,7 +248,7 @@ static void default_options(struct bench *bench, const struct benchmark *benchma
     const uint32_t *chosen = bench->quick ? quick_sizes : sizes;
     bench->size_count = bench->quick ? COUNTOF(quick_sizes) : COUNTOF(sizes);
     memcpy(bench->sizes, chosen, bench->size_count * sizeof chosen[0]);
-    bench->repeat = bench->quick ? 1 : 5;
+    bench->repeat = bench->quick ? 1 : benchmark->repeat;
     bench->seconds = bench->quick ? 0.3 : benchmark->seconds;
     bench->tables = bench->quick ? 300 : 100000;
 }
