@@ -23,7 +23,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / each) for each in ("bench/scale", "test/support")]
+sys.path += [str(ROOT / each) for each in ("bench", "bench/scale", "test/support")]
 
 import many  # noqa: E402
 from lake import Lake  # noqa: E402
@@ -48,7 +48,7 @@ def now_ms() -> int:
     """A time after every answered change, and before every later one."""
     time.sleep(0.002)
     found = time.time_ns() // 10**6
-    time.sleep(0.002)
+    time.sleep(0.25)  # the time of a cluster's log lags behind the clocks
     return found
 
 

@@ -232,7 +232,8 @@ def seconds_with(lake: Any, workers: int, rows: int) -> float:
         lake.world.worker("--parallel", "1")
     os.sched_setaffinity(0, cores)
     began = time.monotonic()
-    done = lake.compact("t", **{"part-size-bytes": 1, "min-row-group-size-bytes": 1 << 30})
+    done = lake.compact("t", **{"part-size-bytes": 1, "min-row-group-size-bytes": 1 << 30,
+                                "rewrite-all": True})
     assert done["rewritten-data-files"] == 16 * 8, done
     seconds = time.monotonic() - began
     say(f"compact with {workers} workers", "over_formula",
