@@ -124,9 +124,12 @@ def snapshot(parent: Json | None = None) -> Json:
                 "Apache Iceberg 1.10.0 (commit 2114bf631e49af532d66e2ce148ee49dd1dd1f1f)"}}
 
 
-def histories(data: str, files: str, commits: int, tables: int) -> float:
+def histories(data: str, files: str, commits: int, tables: int, has_history: bool = True) -> float:
     """The bytes of state for a snapshot, where each table has so many, without a change feed."""
-    with running(data, f"{files}/h{commits}", f"h{commits}", "--events.keep", "0") as catalog:
+    node = f"h{commits}-{has_history:d}"
+    with running(data, f"{files}/{node}", node, "--events.keep", "0") as catalog:
+        if not has_history:
+            catalog.tarn("warehouse", "update", "lake", "--history-seconds", "0")
         names = catalog.fill(tables)
         before, log = catalog.state_bytes(), catalog.metric("tarn_wal_bytes")
         heads: dict[str, Json] = {}
@@ -135,11 +138,12 @@ def histories(data: str, files: str, commits: int, tables: int) -> float:
                 heads[name] = snapshot(heads.get(name))
                 catalog.commit(name, heads[name])
         each = (catalog.state_bytes() - before) / commits / tables
-        case = f"tables of {commits} snapshots"
+        case = f"tables of {commits} snapshots" + ("" if has_history else ", without history")
         say(case, "state_bytes_per_snapshot", each, "B")
         say(case, "over_formula", each * commits / (
             planned("new") * min(commits, 40) + planned("old") * max(commits - 40, 0)
-            + planned("version") * min(commits, 100)), "ratio")
+            + planned("version") * min(commits, 100)
+            + planned("history") * commits * has_history), "ratio")
         say(case, "log_bytes_per_commit",
             (catalog.metric("tarn_wal_bytes") - log) / commits / tables, "B")
     return each
@@ -176,6 +180,7 @@ def measure(folder: str, files_folder: str, count: int) -> None:
             tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=files_folder) as files:
         histories(data, files, 25, 400)
         packed = histories(data, files, 1000, 10)
+        histories(data, files, 1000, 10, has_history=False)
         with running(data, f"{files}/few", "few") as few, \
                 running(data, f"{files}/many", "many") as many:
             names = {few: few.fill(FEW), many: many.fill(count)}
