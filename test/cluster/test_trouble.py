@@ -134,7 +134,8 @@ def test_a_follower_without_a_byte_comes_back_by_itself(group):
         make_namespace(nodes[1], "meanwhile")  # whoever was made the leader, one that can write is
         fill(nodes[0], 90, 999996)  # more than the log's segments on that disk
         until(lambda: nodes[2].events("wal.lacks_space"), "the log waits for space")
-        expect(group.leader().status()["failure-tolerance"] == 0, "it acknowledges nothing")
+        # A log counts as stuck after 1.5 s, and a fast machine has made all writes by then.
+        until(lambda: group.leader().status()["failure-tolerance"] == 0, "it acknowledges nothing")
         os.remove(path)
         group.same_state()
         group.whole()
