@@ -158,6 +158,8 @@ def test_it_deletes_later_than_its_source():
     standby.follow(source, "--delete-after", "1h")
     standby.catch_up()
     moment = int(time.time() * 1000)
+    # The log's time lags behind this clock. Once a moment was read, no later change is part of it.
+    assert standby.at(moment).ids("t") == [1]
     source.admin.rest("DELETE", "namespaces/ns/tables/t?purgeRequested=true&force=true")
     until(lambda: not source.objects(".parquet"), "the source has deleted the files")
     standby.must_equal(source)
