@@ -136,7 +136,9 @@ def outlive(world, binary, folder, seconds):
     fill(world, "slow", 5, 10)
     before, begin = rows_of(world, "slow"), time.monotonic()
     with worker(world, binary, folder):
-        world.weather.drag_s = seconds / 7
+        # However much runs side by side, five requests follow each other: the worker reads the
+        # manifest list, a manifest and a data file, and writes a data file and a manifest.
+        world.weather.drag_s = seconds / 5
         done = run(world, "compact", "slow")
         world.weather.drag_s = 0
     took = time.monotonic() - begin
