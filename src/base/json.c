@@ -397,6 +397,14 @@ status json_parse_document(struct arena *arena, struct str text, struct diag *di
     return json_parse(arena, text, &limits, diag, out);
 }
 
+status json_parse_exactly(struct arena *arena, struct str text, struct diag *diag,
+                          const struct json **out)
+{
+    struct json_limits limits = json_limits_document();
+    limits.keeps_reals = true;
+    return json_parse(arena, text, &limits, diag, out);
+}
+
 status json_parse_buf(const struct buf *text, struct diag *diag, const struct json **out)
 {
     TRY(buf_finish(text, "a JSON document", diag));

@@ -45,6 +45,9 @@ status json_parse(struct arena *arena, struct str text, const struct json_limits
 /* The same with json_limits_document(). */
 status json_parse_document(struct arena *arena, struct str text, struct diag *diag,
                            const struct json **out);
+/* The same with `keeps_reals`, for a document whose numbers may be decimals. */
+status json_parse_exactly(struct arena *arena, struct str text, struct diag *diag,
+                          const struct json **out);
 /* Parses the document that the buffer holds, in the buffer's arena. */
 status json_parse_buf(const struct buf *text, struct diag *diag, const struct json **out);
 /* Copies a value into another arena. */

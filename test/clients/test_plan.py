@@ -439,6 +439,25 @@ def test_wrong_requests(target):
     assert missing.json["error"]["type"] == "NoSuchTableException", missing
 
 
+def test_numbers_in_filters_keep_their_digits(target):
+    """A double cannot tell these amounts apart. A token carries the filter to the next page."""
+    local, remote = catalogs(target)
+    name = (target.namespace("plan"), "t")
+    rows = pa.table({"ratio": [0.5, 1.5, 2.5], "amount": [
+        decimal.Decimal(f"1234567890123456.0{each}") for each in range(3)]})
+    table = local.create_table(name, rows.schema)
+    with table.update_spec() as change:  # then the server knows that all rows of a file match
+        change.add_identity("amount")
+    for each in range(3):
+        table.append(rows.slice(each, 1))
+    first = plan(target, table, b'{"min-rows-requested": 1, "filter": '
+                 b'{"type": "lt", "term": "amount", "value": 1234567890123456.02}}')
+    rest = plan(target, table, {"plan-task": first["plan-tasks"][0]}, tail="tasks")
+    assert len(paths(first)) == len(paths(rest)) == 1, (first, rest)
+    found = remote.load_table(name).scan(row_filter="ratio > 1.5").to_arrow()
+    assert found["ratio"].to_pylist() == [2.5]
+
+
 def test_rows_enough(target):
     _, local, remote = make(target, [], nulls=0, writes=4)
     answer = plan(target, remote, {"min-rows-requested": 30})

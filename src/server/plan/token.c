@@ -81,7 +81,7 @@ status plan__token_read(const struct plan_input *input, struct str token, struct
         (void)snprintf(sum, sizeof(sum), "%016llx",
                        (unsigned long long)hash128(bytes, VERSION).low);
         good = str_starts(token, (struct str){sum, SUM_DIGITS}) &&
-               is_ok(json_parse_document(input->arena, bytes, NULL, &json)) &&
+               is_ok(json_parse_exactly(input->arena, bytes, NULL, &json)) &&
                read_members(input, json, &window);
     }
     if (!good)

@@ -106,6 +106,11 @@ static status refuse(struct lake_type type, const struct json *json, struct aren
                 (int)(shown.size > 100 ? 100 : shown.size), shown.data);
 }
 
+static bool is_number(const struct json *json)
+{
+    return json_is(json, JSON_INT) || json_is(json, JSON_REAL) || json_is(json, JSON_NUMBER_TEXT);
+}
+
 /* JSON has no number for infinity. */
 static bool parse_infinity(const struct json *json, double *out)
 {
@@ -117,13 +122,16 @@ static bool parse_infinity(const struct json *json, double *out)
 
 /* The literal for a float column is rounded to a float, as clients do: no float equals the
  * double 0.1. A number beyond the range of floats is not rounded, and compares correctly, with
- * infinities too. */
+ * infinities too. PyIceberg sends the number of "ratio > 1.5" as a text. */
 static bool parse_double(struct lake_type type, const struct json *json, struct arena *arena,
                          double *out)
 {
     struct buf text;
+    struct str quoted;
     buf_init(&text, arena, 4096);
-    if (!json_is(json, JSON_INT) && !json_is(json, JSON_REAL) && !json_is(json, JSON_NUMBER_TEXT))
+    if (json_as_str(json, &quoted) && !is_ok(json_parse_exactly(arena, quoted, NULL, &json)))
+        return false;
+    if (!is_number(json))
         return false;
     json_write(&text, json);
     buf_byte(&text, '\0');
@@ -173,6 +181,28 @@ static bool parse_decimal(struct str text, uint32_t scale, lake_i128 *out)
     }
     *out = negative ? -value : value;
     return true;
+}
+
+/* Parses "-1.234e1", too. */
+static bool parse_scientific(struct str text, uint32_t scale, lake_i128 *out)
+{
+    ptrdiff_t at = str_find(text, 'e') >= 0 ? str_find(text, 'e') : str_find(text, 'E');
+    uint64_t exponent = 0;
+    if (at < 0)
+        return parse_decimal(text, scale, out);
+    struct str digits = str_from_pos(text, (size_t)at + 1);
+    bool is_negative = str_starts(digits, STR("-"));
+    for (digits = str_from_pos(digits, is_negative || str_starts(digits, STR("+")));
+         digits.size > 1 && digits.data[0] == '0';)
+        digits = str_from_pos(digits, 1);
+    if (!str_to_u64(digits, &exponent) || exponent > 2 * (uint64_t)DECIMAL_DIGITS)
+        return false;
+    int64_t places = (int64_t)scale + (is_negative ? -(int64_t)exponent : (int64_t)exponent);
+    if (!parse_decimal(str_slice(text, 0, (size_t)at), places > 0 ? (uint32_t)places : 0, out))
+        return false;
+    for (; places < 0 && *out % 10 == 0; places++)
+        *out /= 10;
+    return places >= 0;
 }
 
 static bool parse_hex(struct arena *arena, struct str text, struct str *out)
@@ -292,7 +322,7 @@ static bool parse_number_text(const struct json *json, struct arena *arena, stru
     struct buf text;
     if (json_as_str(json, out))
         return true;
-    if (!json_is(json, JSON_INT) && !json_is(json, JSON_REAL))
+    if (!is_number(json))
         return false;
     buf_init(&text, arena, 4096);
     json_write(&text, json);
@@ -326,7 +356,7 @@ status lake_value_parse(struct arena *arena, struct lake_type type, const struct
         break;
     case LAKE_CLASS_DECIMAL:
         good = parse_number_text(json, arena, &text) &&
-               parse_decimal(text, type.scale, &value.decimal);
+               parse_scientific(text, type.scale, &value.decimal);
         break;
     case LAKE_CLASS_BYTES:
         good = json_as_str(json, &text) && parse_bytes(arena, type, text, &value.bytes);

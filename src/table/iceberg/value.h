@@ -51,7 +51,8 @@ static inline struct lake_type lake_type_simple(enum schema_type kind)
 enum lake_fit { LAKE_FITS, LAKE_ABOVE, LAKE_BELOW };
 /*
  * Parses a literal of a filter for a column of this type. Dates and times are ISO text, in UTC when
- * the zone is missing, or a number of days or microseconds. Binary values are hex.
+ * the zone is missing, or a number of days or microseconds. Binary values are hex. A decimal that
+ * is a number keeps all its digits only in a document from json_parse_exactly.
  * ILLEGAL_ARGUMENT: the literal does not fit the type. Text is borrowed or lives in the arena.
  */
 status lake_value_parse(struct arena *arena, struct lake_type type, const struct json *json,

@@ -373,5 +373,5 @@ status scan_where_parse(struct arena *arena, struct str text, struct diag *diag,
     skip_space(&where);
     if (where.rest.size > 0)
         return expected(&where, "AND, OR or its end");
-    return json_parse_document(arena, json, diag, out);
+    return json_parse_exactly(arena, json, diag, out);
 }

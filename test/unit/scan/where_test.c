@@ -21,6 +21,7 @@ static const char schema_text[] =
     "{\"id\":4,\"name\":\"t\",\"type\":\"timestamp\",\"required\":false},"
     "{\"id\":5,\"name\":\"tz\",\"type\":\"timestamptz\",\"required\":false},"
     "{\"id\":6,\"name\":\"on hand\",\"type\":\"decimal(9,2)\",\"required\":false},"
+    "{\"id\":10,\"name\":\"wide\",\"type\":\"decimal(38,2)\",\"required\":false},"
     "{\"id\":7,\"name\":\"ok\",\"type\":\"boolean\",\"required\":false},"
     "{\"id\":8,\"name\":\"s\",\"required\":false,\"type\":{\"type\":\"struct\",\"fields\":["
     "{\"id\":9,\"name\":\"x\",\"type\":\"double\",\"required\":false}]}}]}";
@@ -81,6 +82,10 @@ static void conditions_become_expressions(void **state)
         {"tz > '2026-12-01 10:00:00+02:00'",
          TEST("gt", "tz", "'2026-12-01T08:00:00.000000+00:00'")},
         {"\"on hand\" < 1.50", TEST("lt", "on hand", "'1.50'")},
+        {"wide = 1234567890123456.02", TEST("eq", "wide", "'1234567890123456.02'")},
+        {"wide > -100000000000000000002", TEST("gt", "wide", "'-100000000000000000002.00'")},
+        {"wide IN (1.234567890123456789E+17, 100e-04, 25e-1)",
+         "{'type':'in','term':'wide','values':['0.01','2.50','123456789012345678.90']}"},
         {"`s`.x >= 1.5e2", TEST("gt-eq", "s.x", "150")},
     };
     struct arena arena;
@@ -118,6 +123,9 @@ static void mistakes_are_told(void **state)
         {"city LIKE '%lo'", "beginning of a text"},
         {"city LIKE 'O_lo'", "beginning of a text"},
         {"1 = id", "a column at: 1 = id"},
+        {"wide = 0.1000000000000000001", "decimal"},
+        {"wide = 101e-4", "decimal"},
+        {"wide = 1e37", "decimal"},
         {"nobody = 1", "nobody"},
         {"day = 'yesterday'", "yesterday"},
     };

@@ -119,10 +119,14 @@ status call__plan(struct api_call *call)
                                .arena = arena,
                                .diag = &call->diag};
     buf_init(&out, arena, PLAN_BYTES_MAX);
+    const struct json *request = call->request.body;
+    /* A decimal that was rounded to a double would leave out files with matching rows. */
+    if (json_get(request, "filter") != NULL)
+        TRY(json_parse_exactly(arena, call->exchange->body, &call->diag, &request));
     if (call->request.op == CATALOG_TABLE_PLAN)
-        TRY(plan_scan_start(&input, call->request.body, &out));
+        TRY(plan_scan_start(&input, request, &out));
     else
-        TRY(plan_scan_tasks(&input, call->request.body, &out));
+        TRY(plan_scan_tasks(&input, request, &out));
     call->response.json = buf_view(&out);
     if (!call->past.is_asked)
         body_cache_keep(call->api->bodies, key, call->response.json);
