@@ -2,8 +2,10 @@
 """A table's history, and the commands that name its versions."""
 
 import datetime
+import decimal
 import shlex
 
+import pyarrow as pa
 from both import SHARED, ids, rows, shared
 from lake import refused
 from loading import load
@@ -137,6 +139,16 @@ def test_a_diff_counts_deleted_rows_and_ignores_a_compaction():
     for line in ("renamed column label: name -> label", "added column more: string",
                  "removed 1 data file with 4 records", "records in data files: 4 -> 4"):
         assert line in said, said
+
+
+def test_a_preview_compares_decimals_exactly_and_nan_as_the_largest_number():
+    given = pa.table({
+        "id": [0, 1, 2], "ratio": [0.5, float("nan"), 1.5],
+        "amount": [decimal.Decimal(f"1234567890123456.0{each}") for each in range(3)]})
+    shared().catalog.create_table("ns.numbers", given.schema).append(given)
+    for where, wanted in (("amount = 1234567890123456.02", [2]), ("ratio > 1000", [1]),
+                          ("amount < 1234567890123456.02", [0, 1]), ("ratio < 1000", [0, 2])):
+        assert previewed("numbers", "--where", where) == wanted, where
 
 
 def test_a_preview_chooses_rows_and_columns():

@@ -88,7 +88,8 @@ static status write_run(const struct scan *scan, const struct run *run, struct a
             buf_byte(sql, ',');
         sql_text(sql, files[i].input->path);
     }
-    buf_str(sql, STR("],hive_partitioning=false) AS f("));
+    /* Bounds leave NaN out. Without the option, the library would conclude that there is none. */
+    buf_str(sql, STR("],hive_partitioning=false,can_have_nan=true) AS f("));
     project_names(&group->root, sql);
     buf_byte(sql, ')');
     write_where(scan, run, sql);
