@@ -2,10 +2,10 @@
 /*
  * equality.c - finds rows whose keys are in a delete file with a larger sequence number.
  *
- * Spec: https://iceberg.apache.org/spec/#equality-delete-files. Null equals null. Keys are compared
- * with the table's current types, since a column may have been renamed or widened between a data
- * file and its delete file. A column that was dropped from the table is compared with the delete
- * file's type.
+ * Spec: https://iceberg.apache.org/spec/#equality-delete-files. Null equals null. As in Iceberg's
+ * Java library, NaN equals NaN, and -0.0 differs from 0.0. Keys are compared with the table's
+ * current types, since a column may have been renamed or widened between a data file and its delete
+ * file. A column that was dropped from the table is compared with the delete file's type.
  *
  * Delete files with the same keys are applied by one statement. Of each key only the largest
  * sequence number matters.
@@ -75,6 +75,11 @@ static status look_at_deletes(struct equality *e, const struct engine_equality *
     return OK;
 }
 
+static bool is_real(const struct column *key)
+{
+    return str_is(key->type, "FLOAT") || str_is(key->type, "DOUBLE");
+}
+
 /* Writes the SELECT for the data rows with deleted keys. */
 static status write_statement(struct equality *e, const struct column *keys,
                               const struct files *deletes, struct buf *sql)
@@ -90,15 +95,22 @@ static status write_statement(struct equality *e, const struct column *keys,
     buf_printf(sql, "SELECT d.o%zu FROM (", count);
     TRY(scan_write(&data, e->arena, e->diag, sql));
     buf_str(sql, STR(") d SEMI JOIN (SELECT "));
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         buf_printf(sql, "o%zu,", i);
+        if (is_real(&keys->children[i]))
+            buf_printf(sql, "o%zu = 0 AND signbit(o%zu) AS minus%zu,", i, i, i);
+    }
     buf_printf(sql, "max(tarn_sequence((o%zu >> %d)::UBIGINT)) AS until FROM (", count,
                SCAN_ROW_BITS);
     TRY(scan_write(&dead, e->arena, e->diag, sql));
     buf_printf(sql, ") GROUP BY ALL) e ON tarn_sequence((d.o%zu >> %d)::UBIGINT) < e.until", count,
                SCAN_ROW_BITS);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         buf_printf(sql, " AND d.o%zu IS NOT DISTINCT FROM e.o%zu", i, i);
+        if (is_real(&keys->children[i]))
+            buf_printf(sql, " AND (d.o%zu = 0 AND signbit(d.o%zu)) IS NOT DISTINCT FROM e.minus%zu",
+                       i, i, i);
+    }
     return OK;
 }
 
