@@ -145,6 +145,34 @@ def test_equality_deletes(engine, folder):
     assert [tuple(row.values()) for row in rows] == [(1, "a"), (2, "b"), (None, "c")], rows
 
 
+def test_equality_deletes_of_floating_point_keys(engine, folder):
+    """As in Iceberg's Java library, the two zeros differ, and NaN equals NaN whatever bounds say."""
+    nan = float("nan")
+    for kind, name in (pa.float32(), "float"), (pa.float64(), "double"):
+        field = with_id(1, "k", kind)
+        keys = [0.0, -0.0, nan, 1.5, None]
+        data = write(folder / f"{name}-data", [field, with_id(2, "n", LONG)], [keys, range(5)])
+        for number, (deleted, left) in enumerate((
+                ([0.0], [1, 2, 3, 4]), ([-0.0, None], [0, 2, 3]), ([0.0, -0.0], [2, 3, 4]),
+                ([-nan, 1000.0], [0, 1, 3, 4]))):
+            path = write(folder / f"{name}-{number}", [field], [deleted])
+            rows = engine.rows(schema((1, "k", name), (2, "n", "long")),
+                               [{"path": str(data), "sequence-number": 1}], equalities=[
+                                   {"path": str(path), "sequence-number": 2, "field-ids": [1]}])
+            assert [row["n"] for row in rows] == left, (name, deleted, rows)
+
+
+def test_tiny_files_become_one_row_group(engine, folder):
+    paths = [write(folder / f"tiny-{each}", [with_id(1, "a", LONG)], [[each] * 5])
+             for each in range(200)]
+    inputs = [{"path": str(path), "first-row-id": 5 * each, "sequence-number": 1}
+              for each, path in enumerate(paths)]
+    (output,) = engine.rewrite(schema((1, "a", "long")), inputs, lineage=True, **{
+        "target-size-bytes": sum(path.stat().st_size for path in paths)})["outputs"]
+    assert pq.read_metadata(output["path"]).num_row_groups == 1
+    assert pq.read_table(output["path"])["_row_id"].to_pylist() == list(range(1000))
+
+
 def test_position_deletes(engine, folder):
     """Files of position deletes as others write them are read, and the other way round."""
     path, pos = "file_path", "pos"

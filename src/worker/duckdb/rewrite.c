@@ -100,6 +100,10 @@ static status choose_row_group(struct rewrite_job *job, uint64_t live_rows)
     uint64_t by_memory =
         job->engine->memory_bytes / (4 * (uint64_t)job->engine->threads) / row_bytes;
     uint64_t vectors = u64_min(by_size, by_memory) / VECTOR_ROWS;
+    /* The library may end a group two vectors early. If the groups were no larger than that, each
+     * tiny input would stay a group of its own. */
+    if (vectors <= 2 && bytes <= wanted)
+        vectors = u64_min(live_rows / VECTOR_ROWS + 3, by_memory / VECTOR_ROWS);
     job->row_group_rows = u64_max(vectors, 1) * VECTOR_ROWS;
     job->row_group_bytes = wanted;
     job->page_bytes = job->rewrite->page_bytes;
