@@ -129,6 +129,28 @@ def test_iceberg_java(splicer: Splicer) -> None:
     assert read == [("row 8 of a table, longer than its bound", ["t", "u"], {}, place)], read
 
 
+def test_bloom_filters_that_mislead_spark_are_dropped(splicer: Splicer) -> None:
+    """Spark hashes a decimal of 20 digits in 9 bytes, and tarn 0.4 filtered it in 16."""
+    def filtered(path) -> list[str]:
+        return [name for (name,) in duckdb.sql(
+            f"SELECT DISTINCT path_in_schema FROM parquet_metadata('{path}') "
+            "WHERE bloom_filter_offset > 0 ORDER BY 1").fetchall()]
+
+    rows = pa.table({"id": range(99), "d20": pa.array(range(99), pa.decimal128(37, 2)),
+                     "d38": pa.array(range(99), pa.decimal128(38, 2))})
+    paths = [splicer.folder / f"wide-{i}.parquet" for i in range(2)]
+    for path in paths:
+        pq.write_table(rows, path, store_schema=False,
+                       bloom_filter_options={"d20": {"ndv": 99}, "d38": {"ndv": 99}})
+        # PyArrow stores 37 digits in 16 bytes. In the footer, the precision follows the scale.
+        path.write_bytes(path.read_bytes().replace(bytes([0x15, 2 * 2, 0x15, 2 * 37]),
+                                                   bytes([0x15, 2 * 2, 0x15, 2 * 20])))
+        assert pq.read_schema(path).field("d20").type.precision == 20
+    out, _ = splicer.splice("wide.parquet", *paths)
+    check_same(out, paths)
+    assert (filtered(paths[0]), filtered(out)) == (["d20", "d38"], ["d38"])
+
+
 def test_bloom_filters(splicer: Splicer) -> None:
     """DuckDB says which row groups a filter excludes: the same as in the inputs."""
 

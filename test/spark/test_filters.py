@@ -61,6 +61,23 @@ def test_rows_are_found_after_each_kind_of_rewrite():
         check_filters(spark, "filtered")
 
 
+def test_rows_are_found_in_copied_row_groups():
+    """PyArrow's bounds of UUIDs mislead Spark. A column of the type `fixed` makes even a forced
+    rewrite copy the row groups."""
+    lake = shared()
+    spark = Spark(lake)
+    rows = pa.concat_tables(map(row, range(COUNT))).append_column(
+        "code", pa.array([b"abcd"] * COUNT, pa.binary(4)))
+    table = lake.catalog.create_table(("ns", "copied"), rows.schema, properties={
+        "maintenance.enabled": "false"})
+    for first in range(4):
+        table.append(rows.take(list(range(first, COUNT, 4))))
+    lake.compact("copied", **DECODE)
+    (task,) = table.refresh().scan().plan_files()
+    assert len(task.file.split_offsets) == 4
+    check_filters(spark, "copied")
+
+
 def test_large_bloom_filters_do_not_make_a_row_group_large():
     """Spark gives each filter 1 MiB, however few rows it has."""
     lake = shared()

@@ -179,9 +179,7 @@ static double false_share_of(const struct json *properties, struct str column, s
     return share > 0 && share < 1 ? share : (double)1 / 100;
 }
 
-/* Iceberg's Java library hashes a decimal in the least width for its precision. In a filter of
- * wider values, such as DuckDB's, it would find nothing, and skip rows that match. */
-static bool may_have_filter(const struct parquet_column *column)
+bool bloom_suits(const struct parquet_column *column)
 {
     if (column->logical != PARQUET_DECIMAL || column->physical < PARQUET_BYTE_ARRAY)
         return column->physical != PARQUET_BOOLEAN;
@@ -209,7 +207,7 @@ static status find_wishes(struct adder *adder, const struct schema *schema,
         struct str name = str_from_pos(key, prefix.size);
         const struct schema_field *field = schema_field_by_name(schema, name);
         const struct parquet_node *leaf = field == NULL ? NULL : find_leaf(&root, field->id);
-        if (leaf != NULL && may_have_filter(&adder->file->columns[leaf->first_column]))
+        if (leaf != NULL && bloom_suits(&adder->file->columns[leaf->first_column]))
             adder->wishes[adder->wish_count++] =
                 (struct wish){leaf, false_share_of(properties, name, adder->arena)};
     }

@@ -9,6 +9,10 @@
 #include "table/parquet/cells.h"
 #include "table/schema/schema.h"
 
+/* Whether a column may have a filter. Iceberg's Java library hashes a decimal in the least width
+ * for its precision. In a filter of wider values, such as DuckDB's, it would find nothing, and skip
+ * rows that match. */
+bool bloom_suits(const struct parquet_column *column);
 /*
  * Returns the bytes that replace those from `file->footer_offset` on. *out is empty if no chunk
  * gets a filter. `properties` are the table's, with write.parquet.bloom-filter-*. A chunk stays as

@@ -4,9 +4,9 @@
  */
 #include "table/parquet/relabel.h"
 
+#include "table/parquet/bloom.h"
 #include "table/parquet/bound.h"
 #include "table/parquet/format.h"
-#include "table/parquet/move.h"
 
 bool relabel_has_same_leaves(const struct parquet_file *a, const struct parquet_file *b,
                              size_t count)
@@ -185,29 +185,49 @@ status relabel_plain_integers(struct arena *arena, const struct parquet_file *fi
     return buf_finish(&tail, "a Parquet footer", diag);
 }
 
-static bool has_disputed_bounds(const struct parquet_file *file, size_t group, size_t column)
+static bool has_disputed_bounds(const struct parquet_column *column,
+                                const struct thrift_value *chunk)
 {
-    const struct thrift_value *groups = thrift_field(&file->footer, FILE_ROW_GROUPS, THRIFT_LIST);
-    const struct thrift_value *chunk =
-        &thrift_field(&groups->parts[group], GROUP_COLUMNS, THRIFT_LIST)->parts[column];
     const struct thrift_value *statistics = thrift_field(
         thrift_field(chunk, CHUNK_META, THRIFT_STRUCT), META_STATISTICS, THRIFT_STRUCT);
-    return file->columns[column].logical == PARQUET_UUID && statistics != NULL &&
+    return column->logical == PARQUET_UUID && statistics != NULL &&
            bound_uuids_are_disputed(thrift_str(statistics, STATISTICS_MIN),
                                     thrift_str(statistics, STATISTICS_MAX));
+}
+
+void relabel_drop_misleading(struct mover *mover, const struct parquet_column *column,
+                             struct thrift_value *chunk)
+{
+    if (mover->no_memory) /* the chunk may be half copied */
+        return;
+    const struct thrift_value *found = thrift_field(chunk, CHUNK_META, THRIFT_STRUCT);
+    bool drops_bounds = has_disputed_bounds(column, chunk);
+    bool drops_filter = !bloom_suits(column) && thrift_int(found, META_BLOOM_FILTER, 0) != 0;
+    if (!drops_bounds && !drops_filter)
+        return;
+    struct thrift_value *meta = thrift_own_field(mover->arena, chunk, CHUNK_META, THRIFT_STRUCT);
+    struct thrift_value *statistics =
+        drops_bounds ? thrift_own_field(mover->arena, meta, META_STATISTICS, THRIFT_STRUCT) : NULL;
+    mover->no_memory |= meta == NULL || (drops_bounds && statistics == NULL);
+    if (statistics != NULL)
+        (void)keep_fields(mover, statistics, 1U << STATISTICS_NULLS);
+    if (meta != NULL && drops_filter)
+        (void)keep_fields(mover, meta, ~(1U << META_BLOOM_FILTER | 1U << META_BLOOM_FILTER_BYTES));
 }
 
 status relabel_disputed_bounds(struct arena *arena, const struct parquet_file *file,
                                struct diag *diag, struct str *out)
 {
+    const struct thrift_value *old = thrift_field(&file->footer, FILE_ROW_GROUPS, THRIFT_LIST);
     struct thrift_value footer = file->footer, *groups = NULL;
     struct mover mover = {.arena = arena};
     struct buf tail;
     *out = STR("");
     for (size_t i = 0; i < file->row_group_count; i++) {
+        const struct thrift_value *list = thrift_field(&old->parts[i], GROUP_COLUMNS, THRIFT_LIST);
         struct thrift_value *chunks = NULL;
         for (size_t k = 0; k < file->column_count; k++) {
-            if (!has_disputed_bounds(file, i, k))
+            if (!has_disputed_bounds(&file->columns[k], &list->parts[k]))
                 continue;
             if (groups == NULL &&
                 (groups = thrift_own_list(arena, &footer, FILE_ROW_GROUPS)) == NULL)
@@ -215,14 +235,11 @@ status relabel_disputed_bounds(struct arena *arena, const struct parquet_file *f
             if (chunks == NULL &&
                 (chunks = thrift_own_list(arena, &groups[i], GROUP_COLUMNS)) == NULL)
                 return NO_MEMORY(diag);
-            struct thrift_value *statistics = thrift_own_field(
-                arena, thrift_own_field(arena, &chunks[k], CHUNK_META, THRIFT_STRUCT),
-                META_STATISTICS, THRIFT_STRUCT);
-            if (statistics == NULL ||
-                keep_fields(&mover, statistics, 1U << STATISTICS_NULLS) == NULL)
-                return NO_MEMORY(diag);
+            relabel_drop_misleading(&mover, &file->columns[k], &chunks[k]);
         }
     }
+    if (mover.no_memory)
+        return NO_MEMORY(diag);
     if (groups == NULL)
         return OK;
     buf_init(&tail, arena, PARQUET_FOOTER_BYTES_MAX);

@@ -3,7 +3,7 @@
 /*
  * relabel.h - gives a file of another writer the field ids and the types of a model file.
  */
-#include "table/parquet/parquet.h"
+#include "table/parquet/move.h"
 
 /* Whether the first `count` leaves of both files have the same names and mean the same by their
  * values. They may be stored differently. */
@@ -27,3 +27,7 @@ status relabel_plain_integers(struct arena *arena, const struct parquet_file *fi
  * chunk has such bounds. NOMEM. */
 status relabel_disputed_bounds(struct arena *arena, const struct parquet_file *file,
                                struct diag *diag, struct str *out);
+/* Takes from a ColumnChunk what would make Spark skip rows that match: such bounds, and a Bloom
+ * filter that does not suit the column (bloom.h). */
+void relabel_drop_misleading(struct mover *mover, const struct parquet_column *column,
+                             struct thrift_value *chunk);

@@ -13,6 +13,7 @@
 #include "table/parquet/lineage.h"
 #include "table/parquet/metrics.h"
 #include "table/parquet/move.h"
+#include "table/parquet/relabel.h"
 
 enum { MAGIC_BYTES = 4, LINEAGE_COLUMNS = 2 };
 
@@ -268,6 +269,7 @@ static void take_group(struct splicer *splicer, const struct splice_input *input
     for (size_t i = 0; i < shared; i++) {
         moved[i] = move_chunk(&splicer->mover, file, &chunks->parts[i], shift);
         count_nans(splicer, file, group, i, &moved[i]);
+        relabel_drop_misleading(&splicer->mover, &file->columns[i], &moved[i]);
     }
     for (size_t i = shared; i < count; i++)
         moved[i] = lineage_chunk(splicer, input, group, chunks, i - shared, shift);
