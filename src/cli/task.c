@@ -60,7 +60,7 @@ static bool serves(const struct json *worker, struct str queue)
 
 /* Tells the user that no worker takes the task. When its workers are only busy, there is nothing to
  * tell. The queue "catalog" belongs to the servers themselves. A tenant does not see the
- * workers that the queue "tables" shares. */
+ * workers that the queue "tables" shares, and an ordinary user may not list workers at all. */
 static void tell_if_stuck(struct client *client, const char *id, const struct json *task)
 {
     struct cli *cli = client->cli;
@@ -75,7 +75,8 @@ static void tell_if_stuck(struct client *client, const char *id, const struct js
         return;
     }
     if (!str_is(json_text(task, "state"), "ready") || str_is(queue, "catalog") || is_shared ||
-        client_need(client, "GET", STR("/workers"), STR(""), &reply) != CLI_OK)
+        client_call(client, "GET", STR("/workers"), STR(""), &reply) != CLI_OK ||
+        reply.status_code != 200)
         return;
     struct json_iter iter = json_iter(json_get(reply.json, "workers"));
     while (json_next(&iter, NULL, &worker))

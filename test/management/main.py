@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Manages a cluster through a client that is generated from the document that a node serves."""
 
+import concurrent.futures
 import functools
 import importlib
 import json
@@ -99,6 +100,21 @@ def test_a_generated_client_compacts_and_restores_a_table(lake):
     admin("deletion.undrop", "lake", body=m.DroppedTargets([m.DroppedTarget(dropped.id)]))
     assert len(lake.data_files("orders")) == 1
     assert sorted(lake.table("orders").scan().to_arrow()["id"].to_pylist()) == [0, 1, 2]
+
+
+def test_a_user_who_may_not_list_workers_waits_without_an_error(lake):
+    """After five seconds the command line asks whether any worker could take the task."""
+    table_of_small_files(lake, "late")
+    lake.admin.call("POST", "/management/v1/access/changes", {"changes": [
+        {"action": "grant", "subject": "keeper", "privileges": ["maintain"],
+         "on": {"type": "warehouse", "warehouse": "lake"}}]})
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        said = pool.submit(lake.user("keeper").tarn, "table", "compact", "ns.late",
+                           "-p", "rewrite-all=true", with_notes=True)
+        assert not concurrent.futures.wait([said], timeout=8).done
+        worker = lake.world.worker("--queue", "tables")
+        assert "compacted 3 of 3" in said.result() and "error" not in said.result(), said.result()
+    worker.stop()
 
 
 def test_a_generated_client_is_a_worker(lake):
