@@ -146,7 +146,7 @@ def test_equality_deletes(engine, folder):
 
 
 def test_equality_deletes_of_floating_point_keys(engine, folder):
-    """As in Iceberg's Java library, the two zeros differ, and NaN equals NaN whatever bounds say."""
+    """As in Iceberg's Java library, the zeros differ, and NaN equals NaN whatever bounds say."""
     nan = float("nan")
     for kind, name in (pa.float32(), "float"), (pa.float64(), "double"):
         field = with_id(1, "k", kind)
