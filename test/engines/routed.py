@@ -39,6 +39,7 @@ class Routed:
         self.lake, self.engine = lake, engine
         self.namespace = lake.namespace(f"routed_{engine}")
         self.progress: list[Json] = []  # all that the engine's tasks have shown
+        self.earlier = self.last_id()
         self.process = subprocess.Popen(
             [os.environ["TARN"], "worker", "--uri", lake.uri, "--engine", engine, "--parallel", "1",
              "--scratch", lake.file("routed-scratch"), *flags], env={**os.environ, **environment})
@@ -66,10 +67,23 @@ class Routed:
         except urllib.error.HTTPError as refusal:
             raise AssertionError(refusal.read().decode()) from None
 
+    def listed(self) -> list[Json]:
+        """The tasks of all pages. Earlier scenarios can leave more than a page has."""
+        page = self.ask("")
+        found: list[Json] = page["tasks"]
+        while page["next-page-token"] is not None:
+            page = self.ask(f"?pageToken={page['next-page-token']}")
+            found += page["tasks"]
+        return found
+
+    def last_id(self) -> int:
+        """Tasks from now on have higher ids."""
+        return max((each["id"] for each in self.listed()), default=0)
+
     def tasks(self, name: str) -> list[Json]:
         """The compactions of a table, the whole first."""
-        tasks = [self.ask(f"/{each['id']}") for each in self.ask("")["tasks"]
-                 if each["kind"] == "compact"]
+        tasks = [self.ask(f"/{each['id']}") for each in self.listed()
+                 if each["kind"] == "compact" and each["id"] > self.earlier]
         return sorted((each for each in tasks if each["input"]["table"] == name
                        and each["input"]["namespace"] == [self.namespace]),
                       key=lambda each: each["id"])

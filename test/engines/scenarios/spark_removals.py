@@ -83,7 +83,7 @@ class Engine(spark_cluster.Engine):
 
     def searches(self, after: int) -> list[tuple[str, int]]:
         """What Spark has found since that task, and how many."""
-        tasks = [self.routed.ask(f"/{each['id']}") for each in self.routed.ask("")["tasks"]
+        tasks = [self.routed.ask(f"/{each['id']}") for each in self.routed.listed()
                  if each["id"] > after and each["queue"] != "catalog" and each["state"] == "done"]
         assert all(each["result"]["engine"].startswith("spark") for each in tasks), tasks
         return [(each["input"]["find"], each["result"]["files"]) for each in tasks]
@@ -176,7 +176,7 @@ class Engine(spark_cluster.Engine):
         """Of a table in a folder. It has no name and no policy any more, so its queue is tables."""
         table = self.table("purged", "local")
         files = needed(table)
-        last = max((each["id"] for each in self.routed.ask("")["tasks"]), default=0)
+        last = self.routed.last_id()
         with Routed(self.routed.lake, "spark", "--queue", "tables", **self.environment,
                     PYSPARK_SUBMIT_ARGS="--master local[1] pyspark-shell") as routed:
             until(lambda: len(json.loads(routed.tarn("job", "workers", "-o", "json"))) == 2)
