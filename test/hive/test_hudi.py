@@ -204,22 +204,22 @@ def partitions(lake, name):
 
 def test_partitions():
     lake, _ = door.shared()
-    table = Table(f"{lake.root}/hudi/parted", 9)
+    table = Table(f"{lake.root}/hudi/divided", 9)
     table.commit(a=rows(1), mixed=rows(1, 2))
-    registered(lake, "parted", table)
+    registered(lake, "divided", table)
     table.commit(b=pa.table({"id": [3], "name": pa.array([None], pa.string())}))
-    until_rows(lake, "parted", [1, 1, 2, 3])
-    assert partitions(lake, "parted") == [["n1"], [None], []]
+    until_rows(lake, "divided", [1, 1, 2, 3])
+    assert partitions(lake, "divided") == [["n1"], [None], []]
     for condition, wanted in ("name = 'n1'", [1, 1]), ("name IS NULL", [3]):
-        assert ids(lake.sql(f"FROM lake.ns.parted WHERE {condition}")) == wanted
-        assert ids(lake.table("parted").scan(condition).to_arrow()) == wanted
+        assert ids(lake.sql(f"FROM lake.ns.divided WHERE {condition}")) == wanted
+        assert ids(lake.table("divided").scan(condition).to_arrow()) == wanted
     before = files.below(table.folder)
-    assert lake.json("table", "adopt", "ns.parted", "--dry-run")["dry-run"]
-    assert "hudi-timeline.state" in lake.table("parted").properties
+    assert lake.json("table", "adopt", "ns.divided", "--dry-run")["dry-run"]
+    assert "hudi-timeline.state" in lake.table("divided").properties
     assert files.below(table.folder) == before
-    lake.tarn("table", "adopt", "ns.parted")
-    lake.rewrite("parted")
-    until_rows(lake, "parted", [1, 1, 2, 3])
+    lake.tarn("table", "adopt", "ns.divided")
+    lake.rewrite("divided")
+    until_rows(lake, "divided", [1, 1, 2, 3])
 
 
 def test_partitions_change():

@@ -76,6 +76,8 @@ def test_two_writers_in_conflict():
                     assert "onflict" in str(error), error
             return done
 
+        # If two cleaners roll back the same failed write, one of them fails: apache/hudi#18050.
+        two("SET hoodie.clean.automatic = false")
         two("SELECT * FROM ns.t")
         hive = door.client(lake.hive_port)
         before = door.lock(hive, "probe").lockid
