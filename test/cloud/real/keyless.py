@@ -22,7 +22,7 @@ class Keyless(World):
     """Three nodes with a token file each, and a worker that has no identity in the cloud."""
 
     def __init__(self) -> None:  # that of World would start MinIO, and give its keys to the nodes
-        self.store = seaweed.Seaweed()
+        self._store = seaweed.Seaweed()
         self.is_production, self.flags, self.binary = True, ["--maintenance", "off"], TARN
         self.folder, self.root = runner.scratch("tarn-keyless-"), f"s3://{seaweed.BUCKET}/lake"
         self.admin_token = self.token = self.worker_token = ""
