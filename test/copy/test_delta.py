@@ -20,8 +20,9 @@ from waiting import until
 OFF = {"delta-log.enabled": "false"}
 
 
-def copy(lake, name, far):
-    lake.copy(name, far)
+def copy(lake, name, far, *flags):
+    """Also waits for the commits' files, because a reader by path is behind until they exist."""
+    lake.copy(name, far, *flags)
     until(lambda: not log_of(far, name)["unpublished"], "a published log")
 
 
@@ -252,7 +253,7 @@ def test_a_large_commit_with_an_absolute_vector():
     write_log(commit, lines[0], *padding, *lines[1:])
     with refused("No suitable object store"):  # By name, deltalake opens no absolute vector.
         lake.as_delta("vector")
-    lake.copy("vector", far, "--read-back")
+    copy(lake, "vector", far, "--read-back")
     lake.lose_files()
     assert ids(query(delta_at(far.folder("vector")))) == [1, 3]
     far.table("vector").append(rows(4))
