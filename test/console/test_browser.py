@@ -203,17 +203,24 @@ def test_an_owner_over_tls(group: Group) -> None:
         provider.redirects.append(origin + "/console/login/end")
         browser = at_end.enter_context(Browser(group.folder, f"{tls}/n1.crt"))
 
+        def has(text: str) -> bool:
+            return text in browser.run("return document.body?.textContent ?? ''")
+
         def click(text: str, shows: str, by: str = "link text") -> None:
             begin = time.monotonic()
             browser.driver.find_element(by, text).click()
-            until(lambda: shows in browser.run("return document.body?.textContent ?? ''"), shows)
+            until(lambda: has(shows), shows)
             if ALL:
                 print(f"{time.monotonic() - begin:.2f} s: {text}")
         browser.driver.get(origin + address("warehouses"))
         click("Log in at corp", "I am ann")
         click("I am ann", "user:corp~ann")
         expect(browser.driver.current_url == origin + address("warehouses"), "the wanted page")
-        click("Lake", f"of {tables + 4:,} tables")
+        click("Lake", "Size and cost")
+        # The first page does not wait for the sum of a large lake, and offers a button instead.
+        if ALL and browser.driver.find_elements("link text", "Sum the costs"):
+            click("Sum the costs", "Largest costs")
+        until(lambda: has(f"of {tables + 4:,} tables"), "the costs of all tables")
         browser.keep_picture("lake-large")
         for text, shows in (("Catalog", "Storage"), ("lake", "team03"), ("team03", "t00004"),
                             ("shop", "orders"), ("orders", "Size and cost"), ("Rows", "n7919"),
