@@ -117,11 +117,14 @@ def query_engine(name, catalogs):
     home = ENGINES / ("presto" if is_presto else "trino_hive") / "env"
     (folder / "etc/catalog").mkdir(parents=True)
     (folder / "plugin").mkdir()
+    # Both take queries some seconds before their node offers the catalogs. Presto's `datasources`
+    # prevents that. Trino offers all catalogs at once, so a scan of any table shows the moment.
+    probe = "system.runtime.nodes" if is_presto else "tpch.tiny.region WHERE name = 'ASIA'"
+    catalogs = catalogs | ({} if is_presto else {"tpch": "connector.name=tpch\n"})
     for catalog, text in catalogs.items():
         (folder / f"etc/catalog/{catalog}.properties").write_text(text)
         plugin = text.split("connector.name=")[1].split()[0].replace("_", "-")
         (folder / "plugin" / plugin).symlink_to(home / f"opt/{name}-server/plugin" / plugin)
-    # Without `datasources`, Presto takes queries some seconds before its node offers the catalogs.
     (folder / "config").write_text(
         f"http-server.http.port={port}\ndiscovery.uri={uri}\ntask.concurrency=1\n" +
         ("coordinator=true\nnode-scheduler.include-coordinator=true\n"
@@ -140,7 +143,7 @@ def query_engine(name, catalogs):
 
     def is_ready():
         with contextlib.suppress(requests.RequestException, AssertionError):
-            return listens(port) and sql("SELECT count(*) FROM system.runtime.nodes") == [[1]]
+            return listens(port) and sql(f"SELECT count(*) FROM {probe}") == [[1]]
         return False
 
     with running([home / "lib/jvm/bin/java" if is_presto else "java", "-Xmx1500m", *QUICK,
