@@ -92,27 +92,27 @@ def test_more_tables_than_one_round_looks_at():
 
 def test_it_is_read_only_and_loses_no_file():
     lake = shared()
-    folder = imported(lake, "theirs", rows(1), rows(2))
+    folder = imported(lake, "borrowed", rows(1), rows(2))
     delta_at(folder).delete("id = 1")
-    lake.until_followed("theirs", 2)
+    lake.until_followed("borrowed", 2)
     for change in (lambda table: table.append(rows(3)),
                    lambda table: table.update_schema().add_column("x", StringType()).commit(),
-                   lambda _: lake.set("theirs", {"gc.enabled": "true"})):
+                   lambda _: lake.set("borrowed", {"gc.enabled": "true"})):
         with refused("is read-only"):
-            change(lake.table("theirs"))
+            change(lake.table("borrowed"))
     before = {each for each in files.below(folder) if "/_iceberg/" not in each}
-    lists = [each.manifest_list for each in lake.table("theirs").snapshots()]
+    lists = [each.manifest_list for each in lake.table("borrowed").snapshots()]
     with refused("is read-only"):
-        lake.compact("theirs", **{"rewrite-all": True})
+        lake.compact("borrowed", **{"rewrite-all": True})
     assert {each for each in files.below(folder) if "/_iceberg/" not in each} == before
     with refused("GC is disabled"):
-        lake.task("remove-orphans", "theirs")
-    assert lake.task("expire-snapshots", "theirs",
+        lake.task("remove-orphans", "borrowed")
+    assert lake.task("expire-snapshots", "borrowed",
                      **{"older-than-ms": 2**60, "grace-ms": 1})["removed-snapshots"] == 2
     until(lambda: sum(map(files.exists, lists)) == 1,
           "the manifest lists of the expired snapshots are deleted")
-    assert ids(lake.agree("theirs")) == [2]
-    lake.catalog.purge_table(("ns", "theirs"))
+    assert ids(lake.agree("borrowed")) == [2]
+    lake.catalog.purge_table(("ns", "borrowed"))
     until(lambda: not lake.admin.call("GET", "/management/v1/warehouse/lake/purges")["purges"],
           "the drop ends")
     assert before <= set(files.below(folder))
