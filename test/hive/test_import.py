@@ -106,7 +106,7 @@ def test_tables_outside_the_warehouse():
 
 
 def test_a_repeated_import_and_its_dry_run():
-    with door.started() as source, door.started() as lake:
+    with door.started() as source, door.started("--warehouse-root", source.world.folder) as lake:
         port, profile = source.hive_port, []
         old, catalog = door.client(port), door.catalog(port)
         if files.is_s3(source.root):
