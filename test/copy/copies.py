@@ -2,6 +2,7 @@
 """Pairs of warehouses, in one cluster that all tests share."""
 
 import atexit
+import contextlib
 import functools
 import itertools
 import os
@@ -54,7 +55,9 @@ class Copies(Formats):
         files would hold up the deletions of later tests."""
         for each in files.below(self.root):
             if "/_tarn/" not in each:
-                files.remove(each)
+                # After a move, tarn deletes the source's files at the same time.
+                with contextlib.suppress(FileNotFoundError):
+                    files.remove(each)
         assert not [each for each in files.below(self.root) if "/_tarn/" not in each]
 
 
