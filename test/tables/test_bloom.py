@@ -50,10 +50,11 @@ def test_filters_are_those_that_pyarrow_writes():
     load(table, *wishes, into="keys")
     assert checked_sizes(*lake.data_files("keys")) == dict.fromkeys(names, 4096) | {"few": 32}
     load(table.slice(0, 5), into="keys")
-    lake.set("keys", {"write.parquet.bloom-filter-fpp.column.int": "0.0001"})
+    # At 0.0001, PyArrow takes 8 KiB, where Parquet's specification asks for 26.4 bits a value.
+    lake.set("keys", {"write.parquet.bloom-filter-fpp.column.int": "0.001"})
     lake.tarn("table", "compact", "ns.keys", "-p", "rewrite-all=true", "-p", "strategy=sort",
               "-p", "sort-order=zorder(plain, int)")
-    sizes = checked_sizes(*lake.data_files("keys"), int=0.0001)
+    sizes = checked_sizes(*lake.data_files("keys"), int=0.001)
     assert set(sizes) == set(names) and sizes["int"] > sizes["long"]
 
 
