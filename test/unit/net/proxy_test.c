@@ -398,11 +398,12 @@ static void aws_ca_bundle_applies_only_to_aws(void **state)
     assert_fails(w, "https://" HOST "/empty", "certificate");
 }
 
-/* False: the system allows no namespace, or a sanitizer has already started a thread. */
+/* False: the system allows this user no network namespace. */
 static bool isolate(void)
 {
     struct ifreq loopback = {.ifr_name = "lo", .ifr_flags = IFF_UP};
-    if (unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0)
+    /* A chroot and many containers forbid a user namespace, but root needs none. */
+    if (unshare(CLONE_NEWNET) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0)
         return false;
     int fd = socket(AF_INET, SOCK_DGRAM, 0);
     bool is_up = ioctl(fd, SIOCSIFFLAGS, &loopback) == 0;
