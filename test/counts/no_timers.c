@@ -18,7 +18,6 @@
 #include <sys/epoll.h>
 #include <sys/mman.h>
 #include <time.h>
-#include <uv.h>
 
 enum { SHORT_MS = 5, HOUR_S = 3600, SECONDS_OF_2001 = 1000000000 };
 enum { MILLISECOND_NS = 1000000, SECOND_NS = 1000000000 };
@@ -30,7 +29,7 @@ static __typeof__(pthread_cond_timedwait) *real_timedwait;
 static __typeof__(epoll_wait) *real_epoll_wait;
 static __typeof__(sigtimedwait) *real_sigtimedwait;
 static __typeof__(clock_gettime) *real_gettime;
-static __typeof__(uv_async_send) *real_async_send;
+static int (*real_async_send)(void *async);
 
 __attribute__((constructor)) static void begin(void)
 {
@@ -81,8 +80,8 @@ int pthread_cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex, const s
     return result;
 }
 
-/* A loop that wakes before this call has returned spins until it does. So epoll_wait waits. */
-int uv_async_send(uv_async_t *async)
+/* libuv spins in a loop that wakes before this call returns, so epoll_wait waits for the lock. */
+int uv_async_send(void *async)
 {
     pthread_mutex_lock(&sending);
     int result = real_async_send(async);
