@@ -3,8 +3,8 @@
 
 import http.client
 import re
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import harness
@@ -96,10 +96,14 @@ def test_a_slow_request_is_kept(group: Any) -> None:
                                                          ["drop-view"]}, sampled=None)
         for each in followers:
             each.pause()
-        resuming = threading.Timer(0.6, followers[0].resume)
-        resuming.start()
-        slow = collector.root(ask(leader, "POST", TABLE, CHANGE, sampled=None))
-        resuming.join()
+        before = leader.status()["last-index"]
+        with ThreadPoolExecutor(1) as pool:
+            asking = pool.submit(ask, leader, "POST", TABLE, CHANGE, sampled=None)
+            until(lambda: leader.status()["last-index"] > before, "the leader has the commit")
+            time.sleep(0.3)
+            expect(not asking.done(), "the commit was answered without a majority")
+            followers[0].resume()
+        slow = collector.root(asking.result())
         expect(slow.attributes["tarn.kept"] == "slow" and not collector.of(waited), slow)
         commit = collector.child(slow, "tarn.commit")
         expect(collector.child(commit, "tarn.log.append").process == leader.name, commit)
