@@ -11,7 +11,6 @@ goes through under a load of writes.
 """
 
 import json
-import os
 import select
 import signal
 import subprocess
@@ -48,7 +47,6 @@ def _strike(cluster, leader, nemesis):
         leader.signal(signal.SIGKILL)  # its end may wait for the disk, and is not waited for
     elif nemesis == "pause":
         leader.pause()
-        os.waitid(os.P_PID, leader.process.pid, os.WSTOPPED)  # its threads stop one by one
     else:
         cluster.spaces.isolate(leader.index)
 

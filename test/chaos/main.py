@@ -28,6 +28,7 @@ import linear  # noqa: E402
 import nemesis  # noqa: E402
 import nodes  # noqa: E402
 import runner  # noqa: E402
+from node import pause_all  # noqa: E402
 
 CLIENTS, KEYS, ROUND_S = 10, 8, 10
 READY_S = 240  # two PyIcebergs are started: on a busy machine that alone takes minutes
@@ -160,7 +161,7 @@ def examine(cluster, clients):
     """After a round: it serves, and is the same everywhere."""
     if isinstance(cluster, group.Group):
         cluster.serves()
-        clients.signal(signal.SIGSTOP)
+        pause_all([clients.registers, *clients.writers])
         cluster.wait_whole(timeout=group.WHOLE_S)
         cluster.equal()
         clients.signal(signal.SIGCONT)

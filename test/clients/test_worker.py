@@ -141,13 +141,13 @@ def test_a_worker_tells_why_it_cannot(target):
 def taken_asleep(target, queue, namespace, sleeper):
     """A task that a worker is given while it is stopped; it may not have asked for one yet."""
     while True:
-        sleeper.signal(signal.SIGSTOP)
+        sleeper.pause()
         task = verify(target, queue, namespace)
         for _ in range(50):
             if state(target, task)["state"] == "running":
                 return task
             time.sleep(0.1)
-        sleeper.signal(signal.SIGCONT)
+        sleeper.resume()
         assert ended(target, task)["state"] == "done"
 
 
@@ -164,7 +164,7 @@ def test_a_stopped_worker_does_no_harm(target):
         start(target, queue)
         done = ended(target, task, 120)  # a node that is new ends no leases for a while
         assert (done["state"], done["attempt"]) == ("done", 2), done
-        sleeper.signal(signal.SIGCONT)
+        sleeper.resume()
         until(lambda: "task.lost" in sleeper.said())
         assert not [line for line in sleeper.said().splitlines()
                     if "task.done" in line and f'"task":{task},' in line]

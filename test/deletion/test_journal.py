@@ -12,6 +12,7 @@ import deltalake
 import proxy
 import pyarrow as pa
 from hive_metastore import ttypes as t
+from node import pause_all
 from pyiceberg.exceptions import BadRequestError
 from sites import PATIENCE_S, data_files, hive_get, hive_table, rows, started
 from waiting import until
@@ -245,7 +246,7 @@ def test_commits_go_on_when_the_leader_dies_while_it_deletes_orphans():
             "input": {"namespace": ["shop"], "table": "t", "grace-ms": 0, "max-share": 100}})[1]
         while len(os.listdir(folder)) > 2900:
             time.sleep(0.005)
-        site.store.process.send_signal(signal.SIGSTOP)  # the leader stands still with its hold
+        pause_all([site.store.process])  # the leader stands still with its hold
         try:
             time.sleep(0.5)
             # A second attempt would take the hold over, and so hide a hold that nobody ends.
@@ -267,9 +268,7 @@ class Freezer(proxy.Proxy):
 
     def between(self, asked, ask):
         if self.victim and asked.method == "PUT" and "/_tarn/journal/" in asked.path:
-            self.victim.process.send_signal(signal.SIGSTOP)
-            # On a busy machine, other threads go on for a while after the signal is sent.
-            os.waitid(os.P_PID, self.victim.process.pid, os.WSTOPPED | os.WNOWAIT)
+            self.victim.pause()
             self.victim = None
         return ask()
 
@@ -287,7 +286,7 @@ def test_a_leader_that_wakes_up_spares_the_files_of_the_next_table():
             site.hive().create_table(hive_table("t"))
             site.store.put(file, rows(2))
         finally:
-            frozen.process.send_signal(signal.SIGCONT)
+            frozen.resume()
         drop.exception(PATIENCE_S)  # the old leader has gone on, and has answered
         assert site.store.has(file), "the old leader has deleted the new table's file"
 

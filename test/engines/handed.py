@@ -3,12 +3,12 @@
 
 import json
 import os
-import signal
 import subprocess
 import sys
 import urllib.request
 
 from stage import ROOT
+from node import pause_all
 from waiting import until
 
 LATE = "the task is not yours any more"
@@ -75,7 +75,7 @@ class Handover:
         os.remove(self.said)
         task = self.submit(name, options)
         until(lambda: os.path.exists(self.said), seconds=240)
-        self.process.send_signal(signal.SIGSTOP)
+        pause_all([self.process])
         self.ask("POST", f"{task}/cancel", {})
         with open(self.gate, "wb"):
             pass

@@ -190,7 +190,7 @@ def tarn_login_outlives_its_token(guarded: Guarded, provider: Provider) -> None:
     url = re.search(re.escape(provider.issuer) + r"\S+", line)
     assert url is not None, line
     # Keycloak 26.7 answers 500 to a poll in the middle of the confirmation, and drops the code.
-    login.send_signal(signal.SIGSTOP)
+    nodes.pause_all([login])
     browser.confirm(url[0], PERSON.name, SECRET)
     login.send_signal(signal.SIGCONT)
     assert login.wait(TIMEOUT_S) == 0, login.stderr.read()

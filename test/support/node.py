@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 import runner
+from waiting import until
 
 TARN = os.path.abspath(os.environ.get("TARN") or os.environ.get("TARN_BINARY")
                        or runner.ROOT / "build" / "tarn")
@@ -107,6 +108,23 @@ def tail(path: Path, lines: int = 20) -> str:
         return ""
 
 
+def pause_all(children: Iterable["subprocess.Popen[Any]"]) -> None:
+    """Sends SIGSTOP to all children, and returns when each one has stopped or ended.
+
+    The kernel hands the signal to one thread, and the others work on until that thread gets a
+    processor. On a busy machine, that is long enough for a follower to acknowledge a commit.
+    """
+    def has_stopped(child: "subprocess.Popen[Any]") -> bool:
+        child.send_signal(signal.SIGSTOP)  # again, in case another thread has just resumed it
+        with contextlib.suppress(ChildProcessError):
+            return child.poll() is not None or os.waitid(
+                os.P_PID, child.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT) is not None
+        return True
+
+    children = list(children)
+    until(lambda: all([has_stopped(each) for each in children]), "the processes stop", pause=0.001)
+
+
 class Process:
     """A program with a log. The object outlives its processes, and may be changed between two."""
 
@@ -189,8 +207,9 @@ class Process:
             self.signal(signal.SIGTERM)
 
     def pause(self) -> None:
-        """SIGSTOP."""
-        self.signal(signal.SIGSTOP)
+        """SIGSTOP; returns when all threads have stopped."""
+        if self.is_up():
+            pause_all([self.process])
 
     def resume(self) -> None:
         """SIGCONT."""

@@ -24,7 +24,7 @@ from typing import Any, Self
 import minio
 import runner
 from balancer import Balancer
-from node import STEADY_LEADER, TARN, Node, Process, free_ports, stop_all, tail
+from node import STEADY_LEADER, TARN, Node, Process, free_ports, pause_all, stop_all, tail
 from waiting import until
 
 PRODUCTION = {"simple": False, "production": True}[os.environ.get("TARN_SETUP", "simple")]
@@ -312,8 +312,8 @@ class World:
 
     def kill(self) -> None:
         """All nodes, by kill -9."""
-        for node in self.nodes:
-            node.pause()  # so that none takes over from another one
+        # They stop first, so that none takes over from another one.
+        pause_all(node.process for node in self.nodes if node.is_up())
         for node in self.nodes:
             node.kill()
 

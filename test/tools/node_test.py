@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -59,6 +60,33 @@ class Ends(unittest.TestCase):
     def test_a_stop_that_takes_too_long(self):
         self.assertIn("did not stop", outcome(f"trap '' TERM; {SERVES}",
                                               lambda child: child.stop(0.1))[1])
+
+
+class Pauses(unittest.TestCase):
+    def test_no_thread_runs_afterwards(self):
+        threads = ("import threading, time\n"
+                   "for _ in range(50): threading.Thread(target=time.sleep, args=(600,)).start()\n"
+                   "print(flush=True)")
+        with subprocess.Popen([sys.executable, "-c", threads], stdout=subprocess.PIPE) as child:
+            try:
+                child.stdout.readline()
+                stats = list(pathlib.Path(f"/proc/{child.pid}/task").glob("*/stat"))
+                for _ in range(100):
+                    node.pause_all([child])
+                    self.assertEqual([each.read_text().rsplit(") ", 1)[1][0] for each in stats],
+                                     ["T"] * 51)
+                    child.send_signal(signal.SIGCONT)
+            finally:
+                child.kill()
+
+    def test_a_process_that_has_stopped_or_ended_is_not_waited_for(self):
+        def pause_often(child):
+            child.pause()
+            child.pause()
+            child.signal(signal.SIGKILL)
+            node.pause_all([child.process])
+
+        self.assertEqual(outcome(SERVES, pause_often), ("ok", ""))
 
 
 if __name__ == "__main__":

@@ -2,7 +2,6 @@
 """Few descriptors, little memory, signals: the server refuses, waits or stops, and stays honest."""
 
 import resource
-import signal
 import socket
 import threading
 import time
@@ -111,9 +110,9 @@ def pauses(binary, folder, seed):
         threads, stop = run_clients(episode.clients, server)
         for _ in range(4):
             time.sleep(0.2)
-            server.signal(signal.SIGSTOP)
+            server.pause()
             time.sleep(0.5)
-            server.signal(signal.SIGCONT)
+            server.resume()
         time.sleep(0.2)
         stop.set()
         join(threads, episode.clients)
