@@ -118,30 +118,65 @@ static void test_what_only_begins_like_the_preface_is_http1(void **state)
     fixture_close(&f);
 }
 
+/* Sends all that was asked with one write, so that the server finds it at once. */
+static void run_as_one_burst(struct h2_client *client)
+{
+    enum { BYTES_MAX = 30 << 10 };
+    const uint8_t *data;
+    char *bytes = test_alloc(BYTES_MAX);
+    size_t size = 0;
+    for (ssize_t n; (n = nghttp2_session_mem_send(client->session, &data)) > 0; size += (size_t)n) {
+        assert_true(size + (size_t)n < BYTES_MAX);
+        memcpy(bytes + size, data, (size_t)n);
+    }
+    raw_send_bytes(client->fd, bytes, size);
+    free(bytes);
+    h2_run(client);
+}
+
 static void test_what_one_read_brought_can_be_done_together(void **state)
 {
     struct fixture f;
     struct h2_client client;
     int32_t ids[3];
-    const uint8_t *data;
-    char bytes[1024];
-    size_t size = 0;
     (void)state;
     fixture_open(&f, NULL, 1);
     h2_open(&client, &f);
     for (size_t i = 0; i < COUNTOF(ids); i++)
         ids[i] = h2_get(&client, "/together");
-    for (ssize_t n; (n = nghttp2_session_mem_send(client.session, &data)) > 0; size += (size_t)n) {
-        assert_true(size + (size_t)n < sizeof(bytes));
-        memcpy(bytes + size, data, (size_t)n);
-    }
-    raw_send_bytes(client.fd, bytes, size);
-    h2_run(&client);
+    run_as_one_burst(&client);
     for (size_t i = 0; i < COUNTOF(ids); i++)
         expect_text(&client, ids[i], 200, "3");
     int32_t alone = h2_get(&client, "/together");
     h2_run(&client);
     expect_text(&client, alone, 200, "1");
+    h2_close(&client);
+    fixture_close(&f);
+}
+
+/* nghttp2's client sends all heads before the first body. */
+static void test_a_burst_of_heads_and_then_bodies_is_cut_into_waves(void **state)
+{
+    enum { COUNT = 800 };
+    struct fixture f;
+    struct h2_client client;
+    int32_t ids[COUNT];
+    (void)state;
+    fixture_open(&f, NULL, 1);
+    h2_open(&client, &f);
+    (void)h2_get(&client, "/together"); /* the client learns how many streams it may open */
+    h2_run(&client);
+    for (int burst = 0; burst < 2; burst++) { /* the first one shows the size of a request */
+        for (int i = 0; i < COUNT; i++)
+            ids[i] = h2_post(&client, "/together", "x", 1, NULL, NULL);
+        run_as_one_burst(&client);
+    }
+    for (int i = 0; i < COUNT; i++) {
+        const struct h2_answer *answer = h2_answer(&client, ids[i]);
+        uint64_t together = 0;
+        assert_true(str_to_u64((struct str){answer->body, answer->body_size}, &together));
+        assert_in_range(together, 1, COUNT / 2);
+    }
     h2_close(&client);
     fixture_close(&f);
 }
@@ -458,6 +493,7 @@ int main(void)
         cmocka_unit_test(test_the_preface_may_come_in_pieces),
         cmocka_unit_test(test_what_only_begins_like_the_preface_is_http1),
         cmocka_unit_test(test_what_one_read_brought_can_be_done_together),
+        cmocka_unit_test(test_a_burst_of_heads_and_then_bodies_is_cut_into_waves),
         cmocka_unit_test(test_many_streams_at_once),
         cmocka_unit_test(test_bodies_of_all_sizes),
         cmocka_unit_test(test_answers_without_a_body),

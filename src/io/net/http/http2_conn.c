@@ -22,7 +22,7 @@ enum {
     SETTINGS_MAX = 32,
     CONTINUATIONS_MAX = 8,
     ACKS_MAX = 256,
-    WAVE_REQUESTS = 128, /* I2 in http_loop.c */
+    WAVE_STEPS = 256, /* 128 requests; I2 in http_loop.c */
     RESETS_BURST = 1000,
     RESETS_PER_SECOND = 100,
     NOTICE_MS = 1000 /* longer than a round trip */
@@ -53,7 +53,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     struct http_conn *conn = user_data;
     if (!is_request(frame))
         return 0;
-    conn->h2->begun++;
+    conn->h2->steps++;
     if (conn->exchange_count >= 2 * conn->loop->server->limits.streams_max) {
         http__count_rejected(conn->loop->server, "overloaded");
         return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
@@ -150,6 +150,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         (ends && !http2__check_end(&stream->check)))
         return reset_malformed(stream);
     stream->is_complete = ends;
+    conn->h2->steps += ends ? 1 : 0;
     if (is_request(frame))
         http2__stream_head(stream);
     if (stream->is_complete)
@@ -254,17 +255,19 @@ static void input(struct http_conn *conn, const char *data, size_t size)
     http2__mark_dirty(conn);
 }
 
-/* Keeps a read at about one wave, and does the work of the end of a pass after each wave. */
+/* Keeps a read at about one wave, and does the work of the end of a pass after each wave. The
+ * beginning and the end of a request are one step each, because a client may send the heads of
+ * many requests before their bodies, as nghttp2 does. */
 static void was_read(struct http_conn *conn, size_t size)
 {
     struct http_loop *loop = conn->loop;
-    uint32_t begun = conn->h2->begun;
-    conn->h2->begun = 0;
-    conn->read_bytes = begun < WAVE_REQUESTS / 2 ? 0 : (uint32_t)size * WAVE_REQUESTS / begun;
-    loop->h2_begun += begun;
-    if (loop->h2_begun < WAVE_REQUESTS * 3 / 4)
+    uint32_t steps = conn->h2->steps;
+    conn->h2->steps = 0;
+    conn->read_bytes = steps < WAVE_STEPS / 2 ? 0 : (uint32_t)size * WAVE_STEPS / steps;
+    loop->h2_steps += steps;
+    if (loop->h2_steps < WAVE_STEPS * 3 / 4)
         return;
-    loop->h2_begun = 0;
+    loop->h2_steps = 0;
     http__loop_run_gathered(loop);
     http__loop_run_posts(loop);
     http__loop_run_gathered(loop);

@@ -61,7 +61,7 @@ struct http2 {
     nghttp2_session *session;
     struct http2_stream *streams;
     uint32_t live_count; /* of streams that stay open (http_live.h) */
-    uint32_t begun;      /* requests of this read */
+    uint32_t steps;      /* beginnings and ends of requests in this read */
     bool in_session;     /* inside a call of nghttp2: the connection must not be ended now */
     bool is_broken;      /* a frame could not be submitted: the connection must end */
     bool is_full;        /* the scratch had no room for a frame */

@@ -199,7 +199,7 @@ struct http_loop {
     uv_prepare_t before_poll;       /* sends what HTTP/2 connections have gathered in this pass */
     struct http_conn *h2_dirty;     /* connections that have something to send */
     struct http_exchange *gathered; /* exchanges of this pass */
-    uint32_t h2_begun;              /* requests of this pass */
+    uint32_t h2_steps;              /* beginnings and ends of requests in this wave */
     void (*gathered_fn)(struct http_exchange *first);
     struct http2_stream *h2_spare; /* kept for reuse, linked by next */
     size_t h2_spare_count;

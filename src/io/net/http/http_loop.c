@@ -63,7 +63,7 @@ static void end_if_done(struct http_loop *loop)
 static void on_before_poll(uv_prepare_t *handle)
 {
     struct http_loop *loop = CONTAINER_OF(handle, struct http_loop, before_poll);
-    loop->h2_begun = 0;
+    loop->h2_steps = 0;
     http__loop_run_gathered(loop);
     if (loop->has_own_post)
         http__loop_run_posts(loop);
