@@ -5,7 +5,7 @@
 # dependencies is what keeps the layers of docs/internals/architecture.md apart.
 
 project('tarn', 'c',
-  version: '0.5.0',
+  version: '0.5.1',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: ['warning_level=3', 'buildtype=debugoptimized',

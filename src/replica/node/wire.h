@@ -18,7 +18,7 @@
 #include "replica/raft/raft.h"
 #include "state/kv/store.h"
 
-enum { WIRE_VERSION_MAX = 19, WIRE_VERSION_PULSE = 5, WIRE_VERSION_ANNOUNCES = 6 };
+enum { WIRE_VERSION_MAX = 20, WIRE_VERSION_PULSE = 5, WIRE_VERSION_ANNOUNCES = 6 };
 enum { WIRE_ENTRIES_MAX = 4096 };
 
 /* The numbers are part of the protocol: only append new ones. 1 to 31 are those of enum

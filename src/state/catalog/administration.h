@@ -26,6 +26,7 @@ struct catalog_warehouse_change {
     bool has_shares_locations;
     bool has_hive_includes;
     bool has_history;
+    bool has_engines_delete;
     struct str location;               /* empty: not changed; required with `create` */
     struct str storage;                /* public part of a profile, a JSON object; empty: none */
     struct str secret;                 /* sealed; empty: none */
@@ -37,6 +38,7 @@ struct catalog_warehouse_change {
     bool plans_scans;
     bool gzips_metadata;
     bool delta_log;
+    bool engines_delete;
     enum catalog_layout layout;
     bool shares_locations;
     struct str hive_includes;

@@ -67,7 +67,8 @@ struct catalog_request {
     struct catalog_ident parent; /* listNamespaces; level_count 0 means the root */
     bool refs_only;              /* snapshots=refs */
     bool purge;                  /* purgeRequested=true */
-    bool force;                  /* force=true: drops at once, also a protected object */
+    bool force;                  /* force=true: drops also a protected object */
+    bool below_window;           /* below-window=true: the history window keeps nothing of it */
     bool with_hive;              /* x-hive=true: the caller knows Hive tables (hive/rest.c) */
     bool with_delta_log;         /* x-delta-log=true: see catalog_delta_describe */
     struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
@@ -137,6 +138,8 @@ struct catalog_context {
     /* An added schema gets a new id even if the table has an equal one. A restore needs that,
      * because DuckDB takes the id after the current one for its next schema. */
     bool renews_schemas;
+    /* An owner has confirmed that the history window keeps nothing of what this change removes. */
+    bool is_below_window;
     bool is_replica; /* The change is a replica's own, so a read-only warehouse takes it. */
 };
 
@@ -304,7 +307,18 @@ struct catalog_warehouse {
     bool is_history_chosen;    /* else `history_ms` is the default */
     uint64_t history_since_ms; /* the history rows are complete from then on; 0: there are none */
     uint32_t role;             /* enum catalog_role */
+    bool engines_delete;       /* the credentials and signatures of writers allow deleting */
 };
+/* The history window that holds now; 0: the warehouse keeps no history. */
+static inline uint64_t catalog_window_ms(const struct catalog_warehouse *warehouse)
+{
+    return warehouse->history_since_ms != 0 ? warehouse->history_ms : 0;
+}
+/* How long something that is dropped now can be brought back. */
+static inline uint64_t catalog_undrop_ms(const struct catalog_warehouse *warehouse)
+{
+    return u64_max(warehouse->undrop_ms, catalog_window_ms(warehouse));
+}
 /* NO_SUCH_WAREHOUSE. An empty name means the default of `options`. */
 status catalog_warehouse_get(struct kv_reader *view, struct arena *arena, struct str name,
                              const struct catalog_options *options, struct diag *diag,

@@ -1,4 +1,4 @@
-image: {repository: tarn, tag: "0.5.0", pullSecrets: [registry]}
+image: {repository: tarn, tag: "0.5.1", pullSecrets: [registry]}
 warehouses: {lake: "s3://bucket/lake", scratch: "/srv/lake/scratch,publish=async"}
 storage: {envSecret: s3, existingClaim: lake}
 replicas: 5
