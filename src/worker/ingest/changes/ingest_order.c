@@ -61,14 +61,16 @@ struct meeting {
     size_t set;
 };
 
+/* Not a variable: without optimization, gcc would not see that a masked value fits its field. */
+#define TIME_MAX ((UINT64_C(1) << INGEST_TIME_BITS) - 1)
+
 static struct meeting meet(const struct ingest *ingest, const struct ingest_message *message,
                            struct hash128 hash)
 {
-    const uint64_t time_max = (UINT64_C(1) << INGEST_TIME_BITS) - 1;
-    const uint64_t place_max = UINT64_MAX >> INGEST_TIME_BITS;
+    uint64_t place = hash128(message->topic, 0).low + (uint64_t)message->partition;
+    uint64_t time = u64_min((uint64_t)i64_max(message->time_ms, 0), TIME_MAX);
     struct meeting meeting = {
-        {hash.low | 1, (hash128(message->topic, 0).low + (uint64_t)message->partition) & place_max,
-         u64_min((uint64_t)i64_max(message->time_ms, 0), time_max) & time_max},
+        {hash.low | 1, place & (UINT64_MAX >> INGEST_TIME_BITS), time & TIME_MAX},
         .set = hash.high % ingest->order.set_count};
     meeting.last = slot_of(&ingest->order, meeting.set, meeting.now.key);
     return meeting;
