@@ -187,7 +187,7 @@ def a_table_of_another_format_stops_a_search(site):
     table = site.filled("outer", 1)
     inner = site.store.path(f"{table.location()}/data/side")
     deltalake.write_deltalake(inner, rows(5))
-    assert "a Delta or Hudi table is in" in site.tarn(
+    assert "a Delta, Hudi or Lance table is in" in site.tarn(
         "table orphans shop.outer --older-than 1ms --grace 0s --max-share 100 --yes", fails=True)
     assert deltalake.DeltaTable(inner).to_pyarrow_table() == rows(5)
 
@@ -434,7 +434,7 @@ def test_a_delta_table_in_the_folder_of_an_adopted_one_stays():
         site.tarn(f"table register shop.adopted file://{folder}/_delta_log")
         site.tarn("table adopt shop.adopted")
         deltalake.write_deltalake(f"{folder}/v2", rows(2))
-        assert "a Delta or Hudi table is in" in site.tarn(
+        assert "a Delta, Hudi or Lance table is in" in site.tarn(
             "table orphans shop.adopted --older-than 1ms --grace 0s --yes", fails=True)
 
 

@@ -54,6 +54,12 @@ class Past(Formats):
     def restore(self, to, **members):
         return self.admin.manage("POST", "restore", {"to": str(to), **members})
 
+    def pass_window(self):
+        """Waits until all that has happened so far is before the history window."""
+        time.sleep(self.admin.call("GET", f"/management/v1/warehouse/{self.warehouse}")[
+            "history-seconds"] + 0.1)
+        now()
+
     def together(self, *transactions):
         """Commits transactions of PyIceberg, which has no call for several tables, as one."""
         self.rest("POST", "transactions/commit", {"table-changes": [{

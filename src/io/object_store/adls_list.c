@@ -5,13 +5,19 @@
  */
 #include "base/percent.h"
 #include "base/timefmt.h"
-#include "io/cloud/xml.h"
 #include "io/object_store/adls_internal.h"
+#include "io/object_store/listing.h"
 
 enum { LIST_ANSWER_MAX = 16 << 20 };
 
-static status list_query(struct str key, struct str from, struct arena *arena, struct diag *diag,
-                         struct str *out)
+struct lister {
+    struct listing listing;
+    struct adls_store *store;
+    struct str folder, key;
+};
+
+static status list_query(struct str key, struct str from, size_t most, struct arena *arena,
+                         struct diag *diag, struct str *out)
 {
     struct buf query;
     buf_init(&query, arena, ADLS_URL_MAX);
@@ -20,7 +26,7 @@ static status list_query(struct str key, struct str from, struct arena *arena, s
         buf_str(&query, STR("&marker="));
         percent_encode(&query, from, false);
     }
-    buf_printf(&query, "&maxresults=%d&prefix=", OBJECT_PAGE_MAX);
+    buf_printf(&query, "&maxresults=%zu&prefix=", most);
     percent_encode(&query, key, false);
     if (key.size > 0)
         /* excludes siblings that begin with the same letters */
@@ -74,31 +80,37 @@ static status read_blob(const struct adls_store *store, struct xml *xml, struct 
     return OK;
 }
 
-static status read_page(const struct adls_store *store, struct str body, struct arena *arena,
-                        struct diag *diag, struct object_page *out)
+static status read_element(void *user, struct xml *xml)
 {
-    struct xml xml;
-    struct object_page page = {.next = {"", 0}};
-    enum xml_event event = XML_TEXT;
-    TRY(ALLOCATE(arena, page.entries, OBJECT_PAGE_MAX, diag));
-    if (str_starts(body, STR("\xef\xbb\xbf")))
-        body = str_from_pos(body, 3);
-    xml_init(&xml, body);
-    while (event != XML_END) {
-        bool is_folder = false;
-        TRY(xml_next(&xml, diag, &event));
-        if (event != XML_OPEN)
-            continue;
-        if (str_is(xml.name, "NextMarker")) {
-            TRY(xml_text_of(&xml, arena, diag, &page.next));
-        } else if (str_is(xml.name, "Blob")) {
-            if (page.count == OBJECT_PAGE_MAX)
-                return FAIL(diag, UNAVAILABLE, "a listing is longer than was asked for");
-            TRY(read_blob(store, &xml, arena, diag, &page.entries[page.count], &is_folder));
-            page.count += is_folder ? 0 : 1;
-        }
-    }
-    *out = page;
+    struct lister *lister = user;
+    struct listing *listing = &lister->listing;
+    struct object_page *page = &listing->page;
+    bool is_folder = false;
+    if (str_is(xml->name, "NextMarker"))
+        return xml_text_of(xml, listing->arena, listing->diag, &listing->token);
+    if (!str_is(xml->name, "Blob"))
+        return OK;
+    if (page->count == OBJECT_PAGE_MAX)
+        return FAIL(listing->diag, UNAVAILABLE, "a listing is longer than was asked for");
+    TRY(read_blob(lister->store, xml, listing->arena, listing->diag, &page->entries[page->count],
+                  &is_folder));
+    page->count += is_folder ? 0 : 1;
+    return OK;
+}
+
+static status ask(void *user, struct listing *listing, size_t most, struct arena *scratch)
+{
+    struct lister *lister = user;
+    struct transport_answer answer;
+    struct adls_call call = {.method = "GET", .answer_bytes_max = LIST_ANSWER_MAX};
+    TRY(list_query(lister->key, listing->token, most, scratch, listing->diag, &call.query));
+    TRY(adls__call(lister->store, &call, scratch, listing->diag, &answer));
+    if (answer.status_code != 200)
+        return http_store_fail(&lister->store->profile, &answer, "list", lister->folder, scratch,
+                               listing->diag);
+    listing->token = STR("");
+    TRY(listing_read(answer.body, "EnumerationResults", read_element, lister, listing->diag));
+    listing->has_more = listing->token.size > 0;
     return OK;
 }
 
@@ -106,16 +118,14 @@ status adls__list(struct object_store *self, struct str folder, struct str from,
                   struct arena *arena, struct diag *diag, struct object_page *out)
 {
     struct adls_store *store = CONTAINER_OF(self, struct adls_store, base);
-    struct transport_answer answer;
-    struct str key = store->parts.prefix;
-    struct adls_call call = {.method = "GET", .answer_bytes_max = LIST_ANSWER_MAX};
     if (str_ends(folder, STR("/")))
         folder.size--;
+    struct lister lister = {
+        {.token = from, .arena = arena, .diag = diag}, store, folder, store->parts.prefix};
     if (!str_eq(folder, store->root))
-        TRY(adls__key(store, folder, diag, &key));
-    TRY(list_query(key, from, arena, diag, &call.query));
-    TRY(adls__call(store, &call, arena, diag, &answer));
-    if (answer.status_code != 200)
-        return http_store_fail(&store->profile, &answer, "list", folder, arena, diag);
-    return read_page(store, answer.body, arena, diag, out);
+        TRY(adls__key(store, folder, diag, &lister.key));
+    TRY(listing_fill(&lister.listing, ask, &lister));
+    *out = lister.listing.page;
+    out->next = lister.listing.token;
+    return OK;
 }

@@ -44,7 +44,7 @@ struct object_page {
     size_t count;
     struct str next; /* where the next page begins; empty after the last page */
 };
-enum { OBJECT_PAGE_MAX = 1000 };
+enum { OBJECT_PAGE_MIN = 100, OBJECT_PAGE_MAX = 1000 };
 
 /* A piece of an object that is composed: a range of another object of the store, or bytes. */
 struct object_part {
@@ -155,10 +155,11 @@ struct object_store_ops {
     status (*remove_many)(struct object_store *self, const struct str *locations, size_t count,
                           struct diag *diag);
     /*
-     * A page of the objects below a folder, at any depth, of at most OBJECT_PAGE_MAX. `from` is
-     * empty, or `next` of the previous page; it stays valid while objects are added and removed. An
-     * empty page when there is no such folder. On all stores but Azure's, `from` may also be any
-     * location in the folder, after which the page then begins.
+     * A page of the objects below a folder, at any depth, of at most OBJECT_PAGE_MAX. Each page
+     * but the last has at least OBJECT_PAGE_MIN, so an empty first page means an empty folder, or
+     * none. `from` is empty, or `next` of the previous page; it stays valid while objects are added
+     * and removed. On all stores but Azure's, `from` may also be any location in the folder, after
+     * which the page then begins.
      */
     status (*list)(struct object_store *self, struct str folder, struct str from,
                    struct arena *arena, struct diag *diag, struct object_page *out);

@@ -4,7 +4,8 @@
  *
  * L1  The prefix ends with '/', so a listing never includes siblings whose names begin with the
  *     folder's name.
- * L2  A page begins after a key, not at a token of the server, because tokens expire.
+ * L2  A page begins after a key, not at a token of the server, because tokens expire. Within a page
+ *     the token is followed, since an answer without keys has no other way on.
  * L3  Keys are requested in the encoding of forms (encoding-type=url), because XML cannot hold
  *     every byte: a space is a '+'. A server that uses the encoding states that in its answer;
  *     other servers send the keys unchanged.
@@ -12,8 +13,8 @@
 #include "base/base64.h"
 #include "base/percent.h"
 #include "base/timefmt.h"
-#include "io/cloud/xml.h"
 #include "io/net/digest.h"
+#include "io/object_store/listing.h"
 #include "io/object_store/s3_internal.h"
 
 enum {
@@ -22,23 +23,38 @@ enum {
     REMOVE_AT_ONCE = 1000 /* the protocol's limit */
 };
 
-static status list_query(const struct s3_store *store, struct str key, struct str from,
-                         struct arena *arena, struct diag *diag, struct str *out)
+struct lister {
+    struct listing listing;
+    struct s3_store *store;
+    struct str folder, key, from;
+    bool is_encoded, is_told; /* of the present answer: L3, and whether it has IsTruncated */
+};
+
+static status list_query(const struct lister *lister, size_t most, struct arena *arena,
+                         struct str *out)
 {
+    const struct listing *listing = &lister->listing;
+    const struct object_page *page = &listing->page;
+    struct str from = page->count > 0 ? page->entries[page->count - 1].location : lister->from;
     struct buf query;
     buf_init(&query, arena, S3_URL_MAX);
-    buf_printf(&query, "encoding-type=url&list-type=2&max-keys=%d&prefix=", OBJECT_PAGE_MAX);
-    percent_encode(&query, key, false);
+    if (listing->token.size > 0) {
+        buf_str(&query, STR("continuation-token="));
+        percent_encode(&query, listing->token, false);
+        buf_byte(&query, '&');
+    }
+    buf_printf(&query, "encoding-type=url&list-type=2&max-keys=%zu&prefix=", most);
+    percent_encode(&query, lister->key, false);
     /* The slash excludes siblings whose names begin with the folder's name (L1). */
-    if (key.size > 0)
+    if (lister->key.size > 0)
         percent_encode(&query, STR("/"), false);
-    if (from.size > 0) {
+    if (from.size > 0 && listing->token.size == 0) {
         struct str after = {"", 0};
-        TRY(s3__key_or_marker(store, from, diag, &after));
+        TRY(s3__key_or_marker(lister->store, from, listing->diag, &after));
         buf_str(&query, STR("&start-after="));
         percent_encode(&query, after, false);
     }
-    TRY(buf_finish(&query, "the query of a listing", diag));
+    TRY(buf_finish(&query, "the query of a listing", listing->diag));
     *out = buf_view(&query);
     return OK;
 }
@@ -91,37 +107,46 @@ static status read_entry(const struct s3_store *store, struct xml *xml, bool is_
     return OK;
 }
 
-static status read_page(const struct s3_store *store, struct str body, struct arena *arena,
-                        struct diag *diag, struct object_page *out)
+static status read_element(void *user, struct xml *xml)
 {
-    struct xml xml;
-    struct object_page page = {.next = {"", 0}};
-    enum xml_event event = XML_TEXT;
-    bool truncated = false;
-    /* Some servers ignore the request to encode keys, so the answer decides (L3). */
-    bool is_encoded = str_is(xml_find(body, "EncodingType", arena), "url");
-    TRY(ALLOCATE(arena, page.entries, OBJECT_PAGE_MAX, diag));
-    xml_init(&xml, body);
-    while (event != XML_END) {
-        struct str text = {"", 0};
-        TRY(xml_next(&xml, diag, &event));
-        if (event != XML_OPEN)
-            continue;
-        if (str_is(xml.name, "IsTruncated")) {
-            TRY(xml_text_of(&xml, arena, diag, &text));
-            truncated = str_is(text, "true");
-        } else if (str_is(xml.name, "Contents")) {
-            if (page.count == OBJECT_PAGE_MAX)
-                return FAIL(diag, UNAVAILABLE, "a listing is longer than was asked for");
-            TRY(read_entry(store, &xml, is_encoded, arena, diag, &page.entries[page.count]));
-            page.count++;
-        }
+    struct lister *lister = user;
+    struct listing *listing = &lister->listing;
+    struct object_page *page = &listing->page;
+    struct str text = {"", 0};
+    if (str_is(xml->name, "NextContinuationToken"))
+        return xml_text_of(xml, listing->arena, listing->diag, &listing->token);
+    if (str_is(xml->name, "IsTruncated")) {
+        TRY(xml_text_of(xml, listing->arena, listing->diag, &text));
+        listing->has_more = str_is(text, "true");
+        lister->is_told = listing->has_more || str_is(text, "false");
+    } else if (str_is(xml->name, "Contents")) {
+        if (page->count == OBJECT_PAGE_MAX)
+            return FAIL(listing->diag, UNAVAILABLE, "a listing is longer than was asked for");
+        TRY(read_entry(lister->store, xml, lister->is_encoded, listing->arena, listing->diag,
+                       &page->entries[page->count]));
+        page->count++;
     }
-    /* The next page begins after a key, because continuation tokens expire (L2). */
-    if (truncated && page.count > 0)
-        page.next = page.entries[page.count - 1].location;
-    *out = page;
     return OK;
+}
+
+static status ask(void *user, struct listing *listing, size_t most, struct arena *scratch)
+{
+    struct lister *lister = user;
+    struct transport_answer answer;
+    struct s3_call call = {.method = "GET", .answer_bytes_max = LIST_ANSWER_MAX};
+    TRY(list_query(lister, most, scratch, &call.query));
+    TRY(s3__call(lister->store, &call, scratch, listing->diag, &answer));
+    if (answer.status_code != 200)
+        return http_store_fail(&lister->store->profile, &answer, "list", lister->folder, scratch,
+                               listing->diag);
+    /* Some servers ignore the request to encode keys, so the answer decides (L3). */
+    lister->is_encoded = str_is(xml_find(answer.body, "EncodingType", scratch), "url");
+    lister->is_told = false;
+    listing->token = STR("");
+    TRY(listing_read(answer.body, "ListBucketResult", read_element, lister, listing->diag));
+    return lister->is_told
+               ? OK
+               : FAIL(listing->diag, UNAVAILABLE, "a listing does not say whether it is complete");
 }
 
 /* The folder's key; empty for the whole of a bucket. */
@@ -141,15 +166,14 @@ status s3__list(struct object_store *self, struct str folder, struct str from, s
                 struct diag *diag, struct object_page *out)
 {
     struct s3_store *store = CONTAINER_OF(self, struct s3_store, base);
-    struct transport_answer answer;
-    struct str key = {"", 0};
-    struct s3_call call = {.method = "GET", .answer_bytes_max = LIST_ANSWER_MAX};
-    TRY(folder_key(store, folder, diag, &key));
-    TRY(list_query(store, key, from, arena, diag, &call.query));
-    TRY(s3__call(store, &call, arena, diag, &answer));
-    if (answer.status_code != 200)
-        return http_store_fail(&store->profile, &answer, "list", folder, arena, diag);
-    return read_page(store, answer.body, arena, diag, out);
+    struct lister lister = {{.arena = arena, .diag = diag}, store, folder, .from = from};
+    struct object_page *page = &lister.listing.page;
+    TRY(folder_key(store, folder, diag, &lister.key));
+    TRY(listing_fill(&lister.listing, ask, &lister));
+    if (lister.listing.has_more) /* L2 */
+        page->next = page->entries[page->count - 1].location;
+    *out = *page;
+    return OK;
 }
 
 static status remove_body(const struct s3_store *store, const struct str *locations, size_t count,

@@ -74,6 +74,7 @@ struct catalog_request {
     struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
     struct str if_none_match;    /* header value, empty when absent */
     struct str client;           /* the program, as it names itself; printable ASCII, or empty */
+    bool is_from_java;           /* from Iceberg's Java library, whatever it calls itself */
     /* referenced-by: the views through which an engine loads the object, the outermost first. */
     const struct catalog_ident *views;
     size_t view_count;

@@ -54,7 +54,7 @@ static status drop_object(struct catalog_context *context, const struct catalog_
     bool purges = kind == CATALOG_OBJECT_TABLE && request->purge;
     bool is_kept = place->warehouse.undrop_ms > 0 && !request->force;
     if (kind == CATALOG_OBJECT_TABLE && !purges)
-        TRY(points__check_drop(context, place, id));
+        TRY(points__check_drop(context, request, place, id));
     if (kind == CATALOG_OBJECT_TABLE)
         TRY(delta__check_leaving(context, place, id, &purges));
     if (purges)

@@ -166,14 +166,26 @@ static void refusals_are_final(void **state)
                      STATUS_ILLEGAL_ARGUMENT);
 }
 
+static void answers_without_blobs_do_not_end_a_list(void **state)
+{
+    struct fixture *f = *state;
+    struct object_page page;
+    fake_azure_set(f->fake, "lake/t/a", STR("x"));
+    fake_azure_set(f->fake, "lake/t/b", STR("x"));
+    assert_true(
+        is_ok(f->store->ops->list(f->store, at(f, "t"), STR(""), &f->arena, &f->diag, &page)));
+    assert_int_equal(page.count, 2);
+    assert_true(str_eq(page.entries[1].location, at(f, "t/b")));
+    assert_int_equal(page.next.size, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(objects_go_with_their_snapshots),
-        TEST(what_is_new_is_never_replaced),
-        TEST(uploads_at_once_are_not_mixed),
-        TEST(refusals_are_final),
+        TEST(objects_go_with_their_snapshots),         TEST(what_is_new_is_never_replaced),
+        TEST(uploads_at_once_are_not_mixed),           TEST(refusals_are_final),
+        TEST(answers_without_blobs_do_not_end_a_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

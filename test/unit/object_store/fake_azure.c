@@ -263,6 +263,27 @@ static struct answer delete_blob(struct request *request)
     return plain(202);
 }
 
+/* As at the borders of partitions: each second answer is empty, and the others have one blob. The
+ * marker counts the answers. */
+static struct answer list(struct request *request)
+{
+    struct fake_azure *fake = fake_of(request);
+    struct answer answer = plain(200);
+    uint64_t at = 0;
+    struct buf body;
+    (void)str_to_u64(fake_parameter(request, "marker"), &at);
+    buf_init(&body, &request->arena, 1 << 16);
+    buf_str(&body, STR("\xef\xbb\xbf<EnumerationResults><Blobs>"));
+    if (at % 2 == 1 && at / 2 < fake->count)
+        buf_printf(&body, "<Blob><Name>%s</Name></Blob>", fake->blobs[at / 2].key);
+    buf_str(&body, STR("</Blobs><NextMarker>"));
+    if (at / 2 < fake->count)
+        buf_printf(&body, "%d", (int)at + 1);
+    buf_str(&body, STR("</NextMarker></EnumerationResults>"));
+    answer.body = buf_view(&body);
+    return answer;
+}
+
 static struct answer serve(struct request *request)
 {
     if (!str_ends(request->query, STR("sv=1&sig=s%3D")) || str_find(request->query, '?') >= 0)
@@ -271,6 +292,8 @@ static struct answer serve(struct request *request)
         return error(request, 400, "MissingRequiredHeader");
     if (str_is(request->method, "PUT"))
         return put(request);
+    if (str_is(fake_parameter(request, "comp"), "list"))
+        return list(request);
     return str_is(request->method, "DELETE") ? delete_blob(request) : get(request);
 }
 

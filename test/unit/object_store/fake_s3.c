@@ -54,7 +54,8 @@ struct fake_s3 {
     struct fake_faults faults;
     int retry_after_s;
     bool retry_has_date;
-    bool lists_plainly;
+    bool lists_plainly, lists_sparsely;
+    uint64_t sparse_most;
     bool keeps_versions;
     bool needs_equal_parts;
     bool charges_requester;
@@ -457,6 +458,19 @@ static void write_key(struct request *request, struct buf *body, struct str key)
     }
 }
 
+/* A token is a digit, which counts the answers without a key, and the last key. */
+static char read_token(struct request *request, struct str *ret_after, uint64_t *ret_most)
+{
+    struct fake_s3 *fake = fake_of(request);
+    struct str token = fake_parameter(request, "continuation-token");
+    char empty = token.size > 0 ? token.data[0] : '0';
+    if (token.size > 0)
+        *ret_after = str_from_pos(token, 1);
+    if (fake->lists_sparsely)
+        *ret_most = empty < '2' ? 0 : u64_min(*ret_most, fake->sparse_most);
+    return empty < '2' ? (char)(empty + 1) : fake->sparse_most > 0 ? '0' : empty;
+}
+
 static struct answer list_objects(struct request *request)
 {
     struct fake_s3 *fake = fake_of(request);
@@ -469,6 +483,7 @@ static struct answer list_objects(struct request *request)
     const struct object **sorted = ARENA_ARRAY(&request->arena, const struct object *, OBJECTS_MAX);
     ASSERT(sorted != NULL);
     (void)str_to_u64(fake_parameter(request, "max-keys"), &most);
+    char empty = read_token(request, &after, &most);
     buf_init(&body, &request->arena, 4 << 20);
     for (size_t i = 0; i < fake->object_count; i++)
         sorted[i] = &fake->objects[i];
@@ -482,9 +497,15 @@ static struct answer list_objects(struct request *request)
         if (more)
             break;
         count++;
+        after = key;
         buf_str(&body, STR("<Contents><Owner><Key>no</Key></Owner><Key>"));
         write_key(request, &body, key);
         buf_printf(&body, "</Key><Size>%zu</Size><Tags/></Contents>", sorted[i]->size);
+    }
+    if (more) {
+        buf_printf(&body, "<NextContinuationToken>%c", empty);
+        xml_escape(&body, after);
+        buf_str(&body, STR("</NextContinuationToken>"));
     }
     if (!fake->lists_plainly)
         buf_str(&body, STR("<EncodingType>url</EncodingType>"));
@@ -760,6 +781,14 @@ void fake_s3_list_plainly(struct fake_s3 *fake)
 {
     pthread_mutex_lock(&fake->lock);
     fake->lists_plainly = true;
+    pthread_mutex_unlock(&fake->lock);
+}
+
+void fake_s3_list_sparsely(struct fake_s3 *fake, int most)
+{
+    pthread_mutex_lock(&fake->lock);
+    fake->lists_sparsely = true;
+    fake->sparse_most = (uint64_t)most;
     pthread_mutex_unlock(&fake->lock);
 }
 

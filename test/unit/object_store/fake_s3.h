@@ -18,7 +18,10 @@ void fake_s3_retry_after(struct fake_s3 *fake, int seconds, bool as_date);
 /* Before every request is done; a shorter delay is one for those that wait already, too. */
 void fake_s3_delay(struct fake_s3 *fake, int milliseconds);
 void fake_s3_list_plainly(struct fake_s3 *fake); /* as servers that know no encoding-type */
-int fake_s3_at_once(struct fake_s3 *fake);       /* the most requests that were delayed together */
+/* Of three answers to a listing, two have no key, and the third has at most `most`. With 0 the
+ * listing never gets on. */
+void fake_s3_list_sparsely(struct fake_s3 *fake, int most);
+int fake_s3_at_once(struct fake_s3 *fake); /* the most requests that were delayed together */
 int fake_s3_requests(struct fake_s3 *fake);
 int fake_s3_received(struct fake_s3 *fake); /* bytes in the bodies of requests */
 int fake_s3_bad_signatures(struct fake_s3 *fake);

@@ -742,6 +742,7 @@ static void check_lists(struct fixture *f)
             assert_int_equal(page.entries[i].bytes, 3);
         }
         from = page.next;
+        assert_true(from.size == 0 || page.count >= OBJECT_PAGE_MIN);
     } while (from.size > 0);
     assert_int_equal(seen, 2300);
     assert_true(is_ok(f->store->ops->list(f->store, STR("s3://bucket/lake/none"), STR(""),
@@ -763,6 +764,20 @@ static void plain_lists_are_read_as_they_are(void **state)
     struct fixture *f = *state;
     fake_s3_list_plainly(f->fake);
     check_lists(f);
+}
+
+static void answers_without_keys_do_not_end_a_list(void **state)
+{
+    struct fixture *f = *state;
+    struct object_page page;
+    fake_s3_list_sparsely(f->fake, 70);
+    check_lists(f);
+    fake_s3_list_sparsely(f->fake, 0);
+    assert_int_equal(
+        f->store->ops
+            ->list(f->store, STR("s3://bucket/lake/tbl"), STR(""), &f->arena, &f->diag, &page)
+            .code,
+        STATUS_UNAVAILABLE);
 }
 
 static void many_are_removed_at_once(void **state)
@@ -876,6 +891,7 @@ int main(void)
         TEST(private_addresses_need_leave),
         TEST(lists_are_whole_and_in_order),
         TEST(plain_lists_are_read_as_they_are),
+        TEST(answers_without_keys_do_not_end_a_list),
         TEST(many_are_removed_at_once),
         TEST(of_many_writers_one_wins),
     };

@@ -136,7 +136,7 @@ static status check_view(struct api_call *call)
     struct catalog_context context = {
         .view = &call->snapshot->reader, .arena = call->exchange->arena, .diag = &call->diag};
     bool names_catalog = false;
-    if (str_starts(http_header_get(call->exchange, "x-client-version"), STR("Apache Iceberg")) &&
+    if (call->request.is_from_java &&
         !str_is(http_header_get(call->exchange, "tarn-views"), "as-written"))
         TRY(catalog_view_names_catalog(&context, call->past.warehouse, call->response.object_id,
                                        &names_catalog));

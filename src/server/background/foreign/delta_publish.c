@@ -56,27 +56,30 @@ static struct str staged_at(struct run *run, int64_t version, const char *ending
     return name.data == NULL ? name : delta_staged_file(run->last->table, name, &run->arena);
 }
 
-/* Deletes the first page of the old log. Its subfolders stay, since no reader begins there. */
+/* Deletes a page of the old log. Its subfolders stay, since no reader begins there. `ret_from` is
+ * empty before the first page and after the last. */
 static status delete_page(struct run *run, struct gate *gate, const struct gate_order *order,
-                          struct diag *diag, size_t *out_count)
+                          struct diag *diag, struct buf *ret_from)
 {
     struct gate_outcome outcome = {0};
     struct object_page page;
     struct str folder, *files;
+    size_t count = 0;
 
     arena_reset(&run->arena);
     TRY(TEXT_PRINTF(&run->arena, folder, diag, "%.*s/" DELTA_LOG, STR_ARG(run->last->table)));
-    TRY(run->store->ops->list(run->store, folder, STR(""), &run->arena, diag, &page));
+    TRY(run->store->ops->list(run->store, folder, buf_view(ret_from), &run->arena, diag, &page));
     TRY(ALLOCATE(&run->arena, files, page.count + 1, diag));
-    *out_count = 0;
     for (size_t i = 0; i < page.count; i++)
         if (str_find(str_from_pos(page.entries[i].location, folder.size + 1), '/') < 0)
-            files[(*out_count)++] = page.entries[i].location;
-    if (*out_count > 0)
-        TRY(gate_delete(gate, order, files, *out_count, diag, &outcome));
+            files[count++] = page.entries[i].location;
+    if (count > 0)
+        TRY(gate_delete(gate, order, files, count, diag, &outcome));
     if (outcome.kept > 0)
         return FAIL(diag, UNAVAILABLE, "the table does not allow tarn to delete its old Delta log");
-    return OK;
+    buf_clear(ret_from);
+    buf_str(ret_from, page.next);
+    return buf_finish(ret_from, "the place of a listing", diag);
 }
 
 /* The mark keeps a repetition from deleting the new log, which may have later commits by then. */
@@ -89,13 +92,16 @@ static status delete_old_log(struct run *run, struct gate *gate,
     struct object_text empty = object_text(STR("\n"));
     struct str mark = staged_at(run, run->last->version, DELTA_STAGED_CLEARED);
     uint64_t size = 0;
+    char place[4096];
+    struct buf from = {.data = place, .capacity = sizeof(place), .max = sizeof(place)};
 
     status found = mark.data == NULL ? NO_MEMORY(diag) : store->ops->size(store, mark, diag, &size);
     if (found.code != STATUS_NOT_FOUND)
         return found;
     diag_reset(diag);
-    for (size_t count = 1; count > 0;)
-        TRY(delete_page(run, gate, &order, diag, &count));
+    do
+        TRY(delete_page(run, gate, &order, diag, &from));
+    while (from.size > 0);
     TRY(store->ops->sync(store, NULL, 0, diag));
     if ((mark = staged_at(run, run->last->version, DELTA_STAGED_CLEARED)).data == NULL)
         return NO_MEMORY(diag);

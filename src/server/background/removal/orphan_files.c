@@ -186,11 +186,14 @@ static status check_foreign_table(struct search *search, const struct object_ent
     struct str path = str_from_pos(entry->location, search->job->folder.size + 1);
     bool is_judged = is_ours(search, entry->location);
     struct arena arena;
-    if ((is_judged || search->job->has_delta_writers) && foreign_table_has_log_at(path))
-        return FAIL(search->diag, ILLEGAL_ARGUMENT,
-                    "Nothing was removed: a Delta or Hudi table is in the table's folder too. It "
-                    "has the file %.*s. Move that table, or delete it if nobody needs it any more",
-                    STR_ARG(entry->location));
+    if ((is_judged || search->job->has_delta_writers) &&
+        (foreign_table_has_log_at(path) || str_ends(path, STR(".lance"))))
+        return FAIL(
+            search->diag, ILLEGAL_ARGUMENT,
+            "Nothing was removed: a Delta, Hudi or Lance table is in the table's folder too. "
+            "It has the file %.*s. Move that table, or delete it if nobody needs it any "
+            "more",
+            STR_ARG(entry->location));
     if (!is_judged || !is_metadata_file(entry->location))
         return OK;
     arena_init(&arena, allocator_heap(), METADATA_ARENA_BYTES_MAX);

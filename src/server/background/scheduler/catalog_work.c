@@ -317,6 +317,13 @@ static status find_orphan_age(struct catalog_work *work, struct catalog_context 
     if (!json_is_null(json_get(work->input, "older-than-ms"))) /* 0 is a time here */
         asked.older_than_ms = u64_max(asked.older_than_ms, 1);
     TRY(retention_named(context, work->warehouse, &work->ident, retention));
+    if (retention->other_format.size > 0 && asked.below != CATALOG_BELOW_KEPT &&
+        !is_follow_up(work))
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "Cannot remove orphan files: the table has the property table_type=%.*s, so "
+                    "Iceberg's metadata does not say which files it needs. Use the tools of that "
+                    "format",
+                    STR_ARG(str_cut(retention->other_format, 60)));
     TRY(retention_ask_for_orphans(retention, &asked, context->diag));
     retention->orphans.policy = arena_copy(work->arena, retention->orphans.policy);
     work->rules.keeps_metadata = retention->keeps_metadata;

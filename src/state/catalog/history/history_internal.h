@@ -113,8 +113,8 @@ status points__check_removal(struct table_edit *edit, int64_t id);
 /* Takes the metadata files that points keep out of the list. */
 status points__spare_files(struct table_edit *edit, struct str *files, size_t *count);
 /* Before a drop that does not ask the catalog to purge. DENIED: see `allows_engine_drops`. */
-status points__check_drop(struct catalog_context *context, const struct catalog__place *place,
-                          uint64_t table);
+status points__check_drop(struct catalog_context *context, const struct catalog_request *request,
+                          const struct catalog__place *place, uint64_t table);
 
 /* --- gaps.c --- */
 

@@ -201,13 +201,11 @@ static status find_strict(struct catalog_context *context, struct point_object t
     return OK;
 }
 
-status points__check_drop(struct catalog_context *context, const struct catalog__place *place,
-                          uint64_t table)
+status points__check_drop(struct catalog_context *context, const struct catalog_request *request,
+                          const struct catalog__place *place, uint64_t table)
 {
     const struct point *point = NULL;
-    /* Iceberg's Java library sends the user agent of its HTTP client. */
-    if (!history_is_kept(&place->warehouse) ||
-        (context->hive == NULL && !str_starts(context->client, STR("Apache-HttpClient"))))
+    if (!history_is_kept(&place->warehouse) || (context->hive == NULL && !request->is_from_java))
         return OK;
     TRY(find_strict(context, (struct point_object){place->warehouse.id, table, place->namespace_id},
                     &point));

@@ -66,6 +66,8 @@ static void read_numbers(const struct json *properties, const struct json *confi
               floor->ref_age_ms != 0;
     out->ref_age_ms = has_age ? u64_max(out->ref_age_ms, floor->ref_age_ms) : UINT64_MAX;
     out->is_gc_off = !property_flag(properties, "gc.enabled", true);
+    struct str type = json_text(properties, "table_type");
+    out->other_format = str_eq_nocase(type, STR("iceberg")) ? STR("") : type;
 }
 
 static void read_orphan_age(const struct json *content, struct retention *out)
@@ -75,7 +77,8 @@ static void read_orphan_age(const struct json *content, struct retention *out)
                    read_age(json_get(content, "config"), name, "", &out->orphans.age_ms);
     out->orphan_age_ms = has_age ? out->orphans.age_ms : ORPHAN_DAYS_DEFAULT * day_ms;
     out->orphans_older_than_ms = (uint64_t)ago(out, out->orphan_age_ms);
-    out->wants_orphan_search = content != NULL && !out->orphans.keeps_all;
+    out->wants_orphan_search =
+        content != NULL && !out->orphans.keeps_all && out->other_format.size == 0;
 }
 
 /* A policy that is disabled or cannot be read keeps everything (T2). */

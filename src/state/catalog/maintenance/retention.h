@@ -42,6 +42,9 @@ struct retention {
     bool keeps_metadata; /* it says that they stay, so they are no orphans either */
 
     struct retention_floor orphans;
+    /* The property table_type, if it names another format, as Lance's adapter does. No snapshot
+     * references the files of such a table, so all of them would look like orphans. */
+    struct str other_format;
     bool wants_orphan_search; /* a policy asks for it */
     uint64_t orphan_age_ms;
     uint64_t orphans_older_than_ms;
@@ -73,7 +76,8 @@ static inline bool retention_allows_metadata_cleanup(const struct retention *ret
 }
 static inline bool retention_allows_orphan_search(const struct retention *retention)
 {
-    return !retention->orphans.keeps_all && retention->orphans_wait_until_ms == 0;
+    return !retention->orphans.keeps_all && retention->orphans_wait_until_ms == 0 &&
+           retention->other_format.size == 0;
 }
 /* Changes when the rules for snapshots change, but not with time. Never 0. */
 uint64_t retention_hash(const struct retention *retention);

@@ -262,6 +262,23 @@ static status plan_referenced(struct planner *planner)
     return OK;
 }
 
+/* An expiry cuts the log, also that of an earlier moment, and some writers leave it out. Without a
+ * log DuckDB reads the newest snapshot, which may be that of a branch, or one that was undone. */
+static void plan_log(struct planner *planner)
+{
+    const struct table_header *header = &planner->header;
+    if (header->first_log < header->next_log || header->current_snapshot_id == TABLE_NO_SNAPSHOT ||
+        (header->removed_later == 0 && header->snapshot_count == 1)) {
+        history(planner, PART_LOG,
+                (struct stream_history){
+                    .first = header->first_log, .end = header->next_log, .run_rows = LOG_RUN});
+        return;
+    }
+    number(planner, "{\"timestamp-ms\":", header->last_updated_ms);
+    number(planner, ",\"snapshot-id\":", header->current_snapshot_id);
+    text(planner, "}");
+}
+
 static status plan_history(struct planner *planner)
 {
     const struct table_header *header = &planner->header;
@@ -279,9 +296,7 @@ static status plan_history(struct planner *planner)
     text(planner, "],\"partition-statistics\":[");
     all_rows(planner, PART_PARTITION_STATISTICS);
     text(planner, "],\"snapshot-log\":[");
-    history(planner, PART_LOG,
-            (struct stream_history){
-                .first = header->first_log, .end = header->next_log, .run_rows = LOG_RUN});
+    plan_log(planner);
     text(planner, "],\"metadata-log\":[");
     rows_below(planner, PART_METADATA_LOG, header->next_metadata_log);
     text(planner, "]");
