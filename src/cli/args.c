@@ -29,7 +29,8 @@ static status unknown_flag(struct str name, const struct cli_command *command, s
     const struct flag *flag;
     for (size_t i = 0; (flag = flag_at(i)) != NULL; i++) {
         bool can_harm = strcmp(flag->name, "purge") == 0 || strcmp(flag->name, "force") == 0 ||
-                        strcmp(flag->name, "yes") == 0 || strcmp(flag->name, "remove") == 0;
+                        strcmp(flag->name, "yes") == 0 || strcmp(flag->name, "remove") == 0 ||
+                        strcmp(flag->name, "below-window") == 0;
         if (command == NULL || command_takes(command, flag))
             offer(&near, flag->name, can_harm);
     }

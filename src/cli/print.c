@@ -299,6 +299,13 @@ void print_json_value(struct cli *cli, const struct json *value)
     print_json(cli, buf_view(&buf));
 }
 
+void print_loss(struct cli *cli, struct str what)
+{
+    fputs("This goes below the history window: ", cli->err);
+    print_safe(cli->err, what);
+    fputs(".\n", cli->err);
+}
+
 bool print_confirm(struct cli *cli, const char *action, const char *name, int *out_exit)
 {
     char line[1024];

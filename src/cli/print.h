@@ -60,3 +60,5 @@ int print_done(struct cli *cli, const char *action, const char *object);
 /* The members of that object, for a command that tells more. */
 void print_done_members(struct cli *cli, const char *action, const char *object,
                         struct json_writer *w);
+/* Says what --below-window gives up. It is said with --yes too, so that a script's log has it. */
+void print_loss(struct cli *cli, struct str what);

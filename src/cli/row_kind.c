@@ -95,7 +95,8 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_BORROWS: return "borrowed folders, by table";
     case KEY_SCREEN_LEFT: return "dropped tables whose orphans were deleted";
     case KEY_RESTORED: return "restored files and folders";
-    case KEY_IMPORTED: return "imported tables that another catalog may use";
+    case KEY_LEFT_FILES: return "tables that were dropped without a purge";
+    case KEY_IMPORTED: return "imported and exported tables that another catalog may use";
     case KEY_EVENT: return "change feed";
     case KEY_IDEMPOTENCY: return "idempotency records";
     case KEY_IDEMPOTENCY_EXPIRY: return "idempotency records by expiry";

@@ -320,18 +320,24 @@ int verb_drop(struct cli *cli, const char *kind, const char *what)
 {
     struct client client;
     struct name name;
-    bool purge = args_has(cli->args, "purge");
+    bool purge = args_has(cli->args, "purge"), is_below = args_has(cli->args, "below-window");
     int exit_code = verb_begin(cli, true, &name, &client);
     if (exit_code != CLI_OK)
         return exit_code;
     struct str action =
         arena_printf(cli->arena, "drop %s%s", what, purge ? " and delete its files:" : "");
     struct str path =
-        arena_printf(cli->arena, "%.*s%s", STR_ARG(client_object_path(&client, &name, kind)),
+        arena_printf(cli->arena, "%.*s%s%s", STR_ARG(client_object_path(&client, &name, kind)),
                      purge                         ? "?purgeRequested=true&" CLIENT_HIVE
                      : strcmp(kind, "tables") == 0 ? "?" CLIENT_HIVE
-                                                   : "");
+                                                   : "",
+                     is_below ? "&below-window=true" : "");
     struct str done = arena_printf(cli->arena, "dropped %s", what);
+    if (is_below)
+        print_loss(cli, arena_printf(cli->arena,
+                                     "%s can then not be restored, and no earlier moment has it%s",
+                                     cli->args->words[0],
+                                     purge ? "; its files are deleted at once" : ""));
     if (cli->dry_run && verb_hive_table(&client, &name, kind) == NULL)
         exit_code = verb_look(&client, &name, kind);
     if (exit_code == CLI_OK && cli->dry_run && strcmp(kind, "tables") == 0)

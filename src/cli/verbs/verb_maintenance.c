@@ -51,14 +51,52 @@ static status write_expire(struct cli *cli, struct json_writer *w, struct diag *
     TRY(write_duration(cli, w, "grace", "grace-ms", false, diag));
     if (keep != 0)
         jw_put_u64(w, "keep", keep);
+    if (args_has(cli->args, "below-window"))
+        jw_put_bool(w, "below-window", true);
     return OK;
+}
+
+/* A dry run counts the loss first. */
+static bool may_go_below(struct cli *cli, const struct table_task *expire, int *out_exit)
+{
+    const struct json *made = NULL;
+    struct cli trial = *cli;
+    if (cli->dry_run || !args_has(cli->args, "below-window"))
+        return true;
+    trial.dry_run = true;
+    trial.format = CLI_TABLE;
+    if ((*out_exit = table_task_run(&trial, expire, &made)) != CLI_OK)
+        return false;
+    print_loss(cli,
+               arena_printf(cli->arena,
+                            "%" PRIu64
+                            " snapshots that %s showed within it are removed, and those moments "
+                            "cannot be restored any more",
+                            json_u64_or(made, "removed-below-window", 0), cli->args->words[0]));
+    return print_confirm(cli, "give up recent versions of the table", cli->args->words[0],
+                         out_exit);
+}
+
+static void print_kept(struct cli *cli, const struct json *made)
+{
+    static const char *const reasons[][2] = {
+        {"kept-by-window", "stay because the table showed them within the history window"},
+        {"kept-since-arrival",
+         "stay because they arrived with the table; --older-than or a retention removes them"},
+        {"removed-below-window", "of the removed ones were within the history window"}};
+    for (size_t i = 0; i < COUNTOF(reasons); i++)
+        if (json_u64_or(made, reasons[i][0], 0) > 0)
+            (void)fprintf(cli->out, "%" PRIu64 " %s\n", json_u64_or(made, reasons[i][0], 0),
+                          reasons[i][1]);
 }
 
 int cli_table_expire(struct cli *cli)
 {
     static const struct table_task expire = {"expire-snapshots", write_expire};
     const struct json *made = NULL;
-    int exit_code = table_task_run(cli, &expire, &made);
+    int exit_code = CLI_OK;
+    if (may_go_below(cli, &expire, &exit_code))
+        exit_code = table_task_run(cli, &expire, &made);
     if (exit_code != CLI_OK || cli->format != CLI_TABLE)
         return exit_code;
     (void)fprintf(
@@ -66,6 +104,7 @@ int cli_table_expire(struct cli *cli)
         "%s %" PRIu64 " snapshots and %" PRIu64 " branches and tags; %" PRIu64 " snapshots stay\n",
         cli->dry_run ? "would remove" : "removed", json_u64_or(made, "removed-snapshots", 0),
         json_u64_or(made, "removed-refs", 0), json_u64_or(made, "kept-snapshots", 0));
+    print_kept(cli, made);
     if (json_u64_or(made, "following-snapshots", 0) > 0)
         (void)fprintf(cli->out, "further tasks remove %" PRIu64 " more snapshots\n",
                       json_u64_or(made, "following-snapshots", 0));

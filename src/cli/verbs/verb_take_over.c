@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * verb_take_over.c - tarn warehouse take-over: lets this cluster delete files in a warehouse, or in
- * its imported tables.
+ * its imported and exported tables.
  *
  * Afterwards the files of commits that the catalog does not know look like orphans. So the command
  * first finds such commits, and goes on only when they are registered or given up.
@@ -16,7 +16,8 @@ enum { RELEASED_AT_ONCE = 500 };
 struct found {
     const struct json *table;
     struct str name, newer;
-    bool is_imported, continues, is_unfinished;
+    bool is_imported; /* or exported */
+    bool continues, is_unfinished;
 };
 
 struct take_over {
@@ -55,7 +56,7 @@ static int take_table(void *context, const struct json *table)
         table,
         client_name_text(&self->client, json_get(table, "namespace"), json_text(table, "name")),
         json_text(table, "newer-metadata-location"),
-        json_bool_or(table, "imported", false),
+        json_bool_or(table, "imported", false) || json_bool_or(table, "exported", false),
         json_bool_or(table, "continues", false),
         json_bool_or(table, "unfinished", false)};
     if (++self->checked % 100 == 0 && self->cli->is_interactive)
@@ -114,9 +115,11 @@ static int print_findings(const struct take_over *self)
     print_table_init(&table, self->cli, titles, COUNTOF(titles));
     for (size_t i = 0; i < BUF_COUNT(self->found, struct found); i++) {
         const struct found *found = &BUF_ITEMS(self->found, struct found)[i];
+        struct str mark =
+            json_bool_or(found->table, "exported", false) ? STR("exported") : STR("imported");
         const struct str cells[] = {found->name,
                                     found->is_unfinished     ? STR("unfinished import")
-                                    : found->newer.size == 0 ? STR("imported")
+                                    : found->newer.size == 0 ? mark
                                     : found->continues       ? STR("newer commits")
                                                              : STR("diverged"),
                                     found->newer};

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verb_warehouse.c - tarn warehouse, tarn undrop, tarn protect: the management API.
+ * verb_warehouse.c - tarn warehouse and tarn protect: the management API.
  *
  * Secrets come from a file or standard input, never from arguments, which everybody on the machine
  * can read.
  */
-#include "base/timefmt.h"
 #include "cli/args.h"
 #include "cli/verb.h"
-#include "state/catalog/history/points.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
 
@@ -289,8 +287,15 @@ int cli_warehouse_update(struct cli *cli)
 int cli_warehouse_drop(struct cli *cli)
 {
     const char *name = cli->args->words[0];
-    const char *rest = args_has(cli->args, "force") ? "?force=true" : "";
+    static const char *const queries[] = {"", "?force=true", "?below-window=true",
+                                          "?force=true&below-window=true"};
+    bool is_below = args_has(cli->args, "below-window");
+    const char *rest = queries[(args_has(cli->args, "force") ? 1 : 0) + (is_below ? 2 : 0)];
     int exit_code = CLI_OK;
+    if (is_below)
+        print_loss(cli, arena_printf(cli->arena,
+                                     "the dropped tables and views of %s can then not be restored",
+                                     name));
     if (!print_confirm(cli, "drop warehouse", name, &exit_code))
         return exit_code;
     return change(cli, "DELETE", path_of(cli, name, ""), path_of(cli, name, rest), STR(""),
@@ -321,100 +326,6 @@ int cli_warehouse_validate(struct cli *cli)
     }
     exit_code = print_table_end(&table);
     return exit_code == CLI_OK && !valid ? CLI_FAILURE : exit_code;
-}
-
-/* --- undrop --- */
-
-struct dropped_list {
-    struct client *client;
-    struct print_table table;
-};
-
-static int dropped_row(void *context, const struct json *dropped)
-{
-    struct dropped_list *list = context;
-    struct str name =
-        client_name_text(list->client, json_get(dropped, "namespace"), json_text(dropped, "name"));
-    bool is_snapshots = str_is(yes_or_no(dropped, "expired-snapshots"), "yes");
-    struct str until = json_text(dropped, "expiration-date");
-    uint64_t until_ms = 0;
-    if (list->table.cli->format == CLI_TABLE && timefmt_read_typed(until, &until_ms) &&
-        until_ms == POINT_KEPT_UNTIL_MS)
-        until = STR("kept by a point");
-    const struct str cells[] = {json_text(dropped, "id"),
-                                is_snapshots ? STR("snapshots") : json_text(dropped, "type"),
-                                name,
-                                json_text(dropped, "deleted-at"),
-                                until,
-                                yes_or_no(dropped, "purge")};
-    print_table_row(&list->table, cells);
-    return CLI_OK;
-}
-
-int cli_undrop_list(struct cli *cli)
-{
-    static const char *const titles[] = {"id", "type", "name", "dropped", "until", "purge"};
-    struct client client;
-    struct dropped_list list = {.client = &client};
-    struct str path;
-    int exit_code = path_within(cli, "/deleted-tabulars", &path);
-    if (exit_code == CLI_OK)
-        exit_code = client_open_management(cli, &client);
-    if (exit_code != CLI_OK)
-        return exit_code;
-    print_table_init(&list.table, cli, titles, COUNTOF(titles));
-    exit_code = client_list(&client, path, "tabulars", dropped_row, &list);
-    client_close(&client);
-    return exit_code == CLI_OK ? print_table_end(&list.table) : exit_code;
-}
-
-static void write_target(struct json_writer *w, const char *id, const struct name *name)
-{
-    jw_object(w);
-    jw_put_array(w, "targets");
-    jw_object(w);
-    jw_put_cstr(w, "id", id);
-    if (name->count > 0)
-        client_write_name(w, name, "name");
-    jw_end(w);
-    jw_end(w);
-    jw_end(w);
-}
-
-static int send_target(struct cli *cli, const char *rest, const char *action)
-{
-    const struct args *args = cli->args;
-    struct diag diag = {.count = 0};
-    struct name name = {.count = 0};
-    struct json_writer w;
-    struct buf body;
-    if (args->word_count > 1) {
-        status parsed = name_parse_object(cli->arena, str_from(args->words[1]), &diag, &name);
-        if (!is_ok(parsed))
-            return print_status(cli, parsed, &diag, NULL);
-    }
-    buf_init(&body, cli->arena, SIZE_MAX);
-    json_writer_init(&w, &body);
-    write_target(&w, args->words[0], &name);
-    struct str path;
-    int exit_code = path_within(cli, rest, &path);
-    return exit_code == CLI_OK
-               ? change(cli, "POST", STR(""), path, buf_view(&body), action, args->words[0])
-               : exit_code;
-}
-
-int cli_undrop_restore(struct cli *cli)
-{
-    return send_target(cli, "/deleted-tabulars/undrop", "restored");
-}
-
-int cli_undrop_expire(struct cli *cli)
-{
-    int exit_code = CLI_OK;
-    if (!print_confirm(cli, "remove permanently, with the files of a purge,", cli->args->words[0],
-                       &exit_code))
-        return exit_code;
-    return send_target(cli, "/deleted-tabulars/expire", "removed permanently");
 }
 
 /* --- protection --- */

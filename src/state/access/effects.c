@@ -8,6 +8,8 @@
 #include "state/catalog/table/scan_rows.h"
 #include "table/schema/schema.h"
 
+static const char below_window[] = "goes below the history window";
+
 /* `effect` is a word of docs/reference/audit-records.md; empty: the operation says it. */
 static void note(struct access_context *access, const char *effect, const char *deed)
 {
@@ -20,6 +22,11 @@ static void note(struct access_context *access, const char *effect, const char *
     access->detail = detail.size == 0
                          ? str_from(deed)
                          : arena_printf(access->catalog.arena, "%.*s, %s", STR_ARG(detail), deed);
+}
+
+void access_note_below_window(struct access_context *access)
+{
+    note(access, "", below_window);
 }
 
 static status need_for(struct access_context *access, const struct access_object *object,
@@ -131,13 +138,17 @@ status access_check_drop(struct access_context *access, const struct access_obje
     bool is_protected = false;
     if (request->op == CATALOG_TABLE_DROP && request->purge)
         note(access, "delete-files", "deletes the files");
-    if (!request->force || !access->is_enforced || object->depth < 2)
+    if (!access->is_enforced || object->depth < 2)
+        return OK;
+    if (request->below_window)
+        TRY(need_for(access, &warehouse, PRIVILEGE_OWN, "", below_window));
+    if (!request->force)
         return OK;
     TRY(catalog_is_protected(&access->catalog, object->warehouse->name, kind, &object->ident,
                              &is_protected));
     if (is_protected)
         TRY(need_for(access, object, PRIVILEGE_ALTER, "", "ends a protection"));
-    if (object->warehouse->undrop_ms == 0 ||
+    if (object->warehouse->undrop_ms <= catalog_window_ms(object->warehouse) ||
         (request->op != CATALOG_TABLE_DROP && request->op != CATALOG_VIEW_DROP))
         return OK;
     return need_for(access, &warehouse, PRIVILEGE_OWN, "", "skips the time for an undrop");

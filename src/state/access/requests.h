@@ -80,3 +80,5 @@ status access_view_author(struct access_context *access, const struct catalog_re
 status access_check_keys(struct access_context *access, const struct keyspace_request *request);
 /* DENIED: a snapshot of a client without `write` does more than an append. */
 status access_refuse_append(struct access_context *access, struct str why);
+/* Says in the audit record that the request gives up what the history window keeps. */
+void access_note_below_window(struct access_context *access);

@@ -13,6 +13,7 @@
 
 #include "base/property.h"
 #include "state/access/copying.h"
+#include "state/access/requests.h"
 #include "state/access/rows.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
@@ -42,6 +43,8 @@ uint32_t access_work_needs(struct str kind, const struct json *input)
     (void)property_as_u64(json_get(input, "grace-ms"), &grace_ms);
     if (str_is(kind, "remove-orphans") && is_real && grace_ms < RETENTION_GRACE_MS)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_OWN;
+    if (is_real && property_flag(input, RETENTION_BELOW_WINDOW, false))
+        return PRIVILEGE_MAINTAIN | PRIVILEGE_WRITE | PRIVILEGE_OWN;
     if (right == JOBS_RIGHT_COPY || right == JOBS_RIGHT_MOVE)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_READ |
                (right == JOBS_RIGHT_MOVE ? PRIVILEGE_DROP : 0);
@@ -173,6 +176,9 @@ status access_check_work(struct access_context *access, const void *user)
     TRY(parse_input(access, work, &input));
     TRY(scope_of(access, input, &scope));
     access_note(access, &scope);
+    if (property_flag(input, RETENTION_BELOW_WINDOW, false) &&
+        !property_flag(input, "dry-run", false))
+        access_note_below_window(access);
     TRY(need_each(access, &scope, PRIVILEGE_MAINTAIN));
     TRY(need_each(access, &scope, access_work_needs(work->kind, input)));
     enum jobs_right right = jobs_kind_find(work->kind)->right;

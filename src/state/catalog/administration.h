@@ -53,7 +53,7 @@ status catalog_warehouse_change(struct catalog_context *context,
 /*
  * Removes an empty warehouse. Its remaining rows are deleted later, in steps. WAREHOUSE_NOT_EMPTY
  * names what it still holds. PROTECTED unless `force`. With `force` the rows of dropped tables are
- * removed, too, and their files stay.
+ * removed, too, and their files stay. PROTECTED in any case: the history window keeps one of them.
  */
 status catalog_warehouse_drop(struct catalog_context *context, struct str name, bool force);
 /* Ids of removed warehouses that still have rows, in the arena. */
@@ -112,7 +112,8 @@ status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_
  */
 status catalog_undrop(struct catalog_context *context, struct str warehouse, uint64_t id,
                       const struct catalog_ident *ident, struct catalog_ident *out_ident);
-/* Ends the time in which a dropped object can be restored. NOT_FOUND. */
+/* Ends the time in which a dropped object can be restored. NOT_FOUND. Within the history window it
+ * only frees its locations and ends with the window; PROTECTED if it has files to delete. */
 status catalog_dropped_expire(struct catalog_context *context, struct str warehouse, uint64_t id);
 /* Whether there is a dropped object whose time is over at `now_ms`. */
 status catalog_dropped_due(struct kv_reader *view, struct arena *arena, uint64_t now_ms,
@@ -139,6 +140,7 @@ struct catalog_expiry_rules {
     uint64_t keep;          /* at least so many snapshots of each branch stay */
     uint64_t ref_age_ms;    /* older branches and tags are removed, except main */
     enum catalog_below below;
+    bool is_below_window;
     const struct json *without_refs; /* names of refs that count as dropped; only for dry runs */
 };
 struct catalog_expired_ref {
@@ -150,8 +152,11 @@ struct catalog_expiry {
     size_t snapshot_count;
     struct catalog_expired_ref *refs; /* branches and tags that are too old */
     size_t ref_count;
-    uint64_t kept;           /* number of snapshots that stay */
-    uint64_t more;           /* snapshots beyond `max` that could be removed */
+    uint64_t kept;      /* number of snapshots that stay */
+    uint64_t more;      /* snapshots beyond `max` that could be removed */
+    uint64_t arrived;   /* of those that stay: only because they arrived with the table */
+    uint64_t in_window; /* would go but for the history window, or go below it */
+    bool is_below_window;
     struct str policy;       /* the name of the table's expiry policy; empty: it has none */
     bool is_limited;         /* the policy keeps more than the rules ask for */
     uint64_t retention_hash; /* of the retention by which they were found; 0: none */
@@ -170,7 +175,7 @@ struct catalog_expiry {
 /*
  * Finds the snapshots that may be removed by the rules of Iceberg's expireSnapshots. These
  * snapshots stay: the newest `keep` and the young ones of each branch, those of tags, and young
- * ones to which no ref leads. Reads the row of every snapshot, so it must not run on the core
+ * ones to which no ref leads, and what points and the history window keep. Reads the row of every snapshot, so it must not run on the core
  * thread. ILLEGAL_ARGUMENT: the table has gc.enabled=false, or the rules go below its policy.
  */
 status catalog_expiry_find(struct catalog_context *context, struct str warehouse,

@@ -175,18 +175,19 @@ status drop__keep_all_files(struct catalog_context *context, uint32_t warehouse,
 
 /* --- dropped_rows.c, protect.c --- */
 
-/* Keeps all rows of the object for the undrop time of the warehouse. Then it becomes a drop job.
- * The caller deletes the name row. */
-status undrop__put(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
-                   enum catalog_object kind, bool purge);
-/* The same without an undrop time, if a point keeps the object. Otherwise it does nothing. */
-status undrop__put_if_kept(struct catalog_context *context, const struct catalog__place *place,
-                           struct catalog_drop_job object, bool *out_is_kept);
+/* Keeps all rows of the object for `keep_ms`, or as long as a point keeps it. Then it becomes a drop
+ * job. If neither keeps it, nothing is written. The caller deletes the name row. */
+status undrop__put(struct catalog_context *context, const struct catalog__place *place,
+                   struct catalog_drop_job object, uint64_t keep_ms, bool *out_is_kept);
 /* The same for an object that has expired snapshots. It is purged after keep_ms. */
 status undrop__put_expired(struct catalog_context *context, const struct catalog__place *place,
                            uint64_t id, uint64_t keep_ms);
-/* Keeps the files of an object that waits here. Does nothing if there is no such object. */
-status undrop__keep_files(struct catalog_context *context, uint32_t warehouse, uint64_t id);
+/* Decides about the files of an object that waits here. Does nothing if there is no such object. */
+status undrop__set_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                         bool purge);
+/* PROTECTED: the history window keeps a dropped object of the warehouse. */
+status undrop__refuse_window(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse);
 /* Ends the time of the object if it is dropped, and if the warehouse's undrop time gives way. Then
  * it sets *ret_has_ended. */
 status undrop__give_way(struct catalog_context *context, const struct catalog_warehouse *warehouse,
@@ -196,8 +197,10 @@ status undrop__give_way(struct catalog_context *context, const struct catalog_wa
 status protect__drop(struct catalog_context *context, uint32_t warehouse, uint64_t id,
                      const char *what, struct str dotted, bool force);
 
-/* give_way.c: a registration replaces the table. If a point keeps it, it becomes a dropped table
- * that has stepped aside. Otherwise as table__drop without a purge. */
+/* give_way.c: a dropped table lets another one take its locations, and stays restorable. */
+status give_way__step_aside(struct catalog_context *context, uint32_t warehouse, uint64_t id);
+/* The table is unregistered, or a registration replaces it. If the history window or a point keeps
+ * it, it becomes a dropped table that has stepped aside. Otherwise as table__drop without a purge. */
 status give_way__replace(struct catalog_context *context, const struct catalog__place *place,
                          uint64_t id);
 

@@ -13,7 +13,9 @@
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/operations.h"
 #include "state/catalog/removal/cause.h"
+#include "state/catalog/removal/left_files.h"
 #include "state/catalog/removal/owner.h"
+#include "state/kv/cluster_version.h"
 
 static status ident_of_body(struct catalog_context *context, const struct catalog_request *request,
                             const struct json *body, const char *what, struct catalog_ident *out)
@@ -45,25 +47,32 @@ OPERATION(operation__table_create)
     return catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, id);
 }
 
-/* Drops the rows of a table or view: at once, or after the undrop time and its points. */
+/* Drops the rows of a table or view after the history window, the undrop time and its points. */
 static status drop_object(struct catalog_context *context, const struct catalog_request *request,
                           const struct catalog__place *place, enum catalog_object kind, uint64_t id)
 {
+    const struct point_object named = {place->warehouse.id, id, place->namespace_id};
+    uint64_t keep_ms = request->below_window ? 0
+                       : request->force      ? catalog_window_ms(&place->warehouse)
+                                             : catalog_undrop_ms(&place->warehouse);
+    if (request->below_window)
+        TRY(points_refuse(context, named, STR("Cannot go below the history window")));
     TRY(protect__drop(context, place->warehouse.id, id, catalog_kind_of(kind)->title, place->dotted,
                       request->force));
     bool purges = kind == CATALOG_OBJECT_TABLE && request->purge;
-    bool is_kept = place->warehouse.undrop_ms > 0 && !request->force;
+    bool is_kept = false;
     if (kind == CATALOG_OBJECT_TABLE && !purges)
         TRY(points__check_drop(context, request, place, id));
     if (kind == CATALOG_OBJECT_TABLE)
         TRY(delta__check_leaving(context, place, id, &purges));
     if (purges)
         TRY(deletion_cause_put(context, place->warehouse.id, id, DELETION_PURGE, &place->ident));
+    else if (kind == CATALOG_OBJECT_TABLE)
+        TRY(left_files__note(context, place, id));
     TRY(claims__leave(context, &place->warehouse,
                       (struct claims_owner){id, kind, .is_purging = purges}));
     const struct catalog_drop_job object = {.object_id = id, .kind = kind, .purge = purges};
-    TRY(is_kept ? undrop__put(context, place, id, kind, purges)
-                : undrop__put_if_kept(context, place, object, &is_kept));
+    TRY(undrop__put(context, place, object, keep_ms, &is_kept));
     if (!is_kept)
         TRY(kind == CATALOG_OBJECT_VIEW ? view__drop(context, place, id)
                                         : table__drop(context, place, id, purges));
@@ -86,7 +95,7 @@ static status overwritten(struct catalog_context *context, const struct catalog_
     return OK;
 }
 
-/* A table stays imported when it takes the place of an imported one. */
+/* A table stays imported or exported when it takes the place of such a one. */
 static status note_import(struct catalog_context *context, const struct catalog_request *request,
                           uint32_t warehouse, uint64_t old_id, uint64_t id)
 {
@@ -97,9 +106,9 @@ static status note_import(struct catalog_context *context, const struct catalog_
                       &is_imported, &found));
     if (is_imported)
         TRY(hive__note_import(context, warehouse, id));
-    if (!is_imported && old_id != 0)
-        TRY(owner_is_imported(context, warehouse, old_id, &is_imported));
-    return owner_set_imported(context, warehouse, id, is_imported);
+    if (old_id != 0)
+        TRY(owner_hand_on(context, warehouse, old_id, id));
+    return is_imported ? owner_set_imported(context, warehouse, id, true) : OK;
 }
 
 OPERATION(operation__table_register)
@@ -125,9 +134,11 @@ OPERATION(operation__table_register)
         TRY(delta__check_leaving(context, &place, old_id, NULL));
         TRY(delta__index_name(context, &place, false));
         TRY(claims__leave(context, warehouse, (struct claims_owner){.id = old_id}));
+        TRY(left_files__note(context, &place, old_id));
     }
     TRY(catalog__location_check(context, warehouse, location, "The metadata location", &location));
     TRY(table__register(context, &place, location, request->metadata_file, old_id, out, &id));
+    TRY(left_files__forget(context, warehouse->id, id));
     TRY(note_import(context, request, warehouse->id, old_id, id));
     return catalog__name_put(context, &place, CATALOG_OBJECT_TABLE, id);
 }
@@ -191,6 +202,8 @@ OPERATION(operation__table_exists)
 }
 
 /*
+ * The table leaves for another catalog, so a restore must not let tarn delete its files.
+ *
  * The answer is built from the rows before they become a drop job. Later log entries delete the
  * rows, so the body is streamed from a snapshot of exactly this entry. Later commits do not find
  * the name.
@@ -207,7 +220,12 @@ OPERATION(operation__table_unregister)
                       STR("Cannot unregister the table")));
     TRY(table__respond(context, &place, id, false, out));
     TRY(claims__leave(context, warehouse, (struct claims_owner){.id = id}));
-    TRY(table__drop(context, &place, id, false));
+    bool can_mark = false;
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_5_1, context->diag, &can_mark));
+    if (can_mark)
+        TRY(owner_set_exported(context, warehouse->id, id));
+    TRY(drop__keep_all_files(context, warehouse->id, id));
+    TRY(give_way__replace(context, &place, id));
     return catalog__name_delete(context, &place, CATALOG_OBJECT_TABLE);
 }
 

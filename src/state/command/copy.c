@@ -125,7 +125,7 @@ static status drop_source(struct copying *self)
         return FAIL(catalog.diag, ILLEGAL_ARGUMENT,
                     "The table cannot move, because its writers use its folder directly and tarn "
                     "cannot stop them. Run `tarn table adopt` first");
-    TRY(owner_check(&catalog, &self->from.warehouse, self->source.id, "A move"));
+    TRY(owner_check_deletion(&catalog, &self->from.warehouse, self->source.id, "A move"));
     TRY(refuse_pipelines(self));
     return catalog_mutate(&catalog, &drop, &response);
 }
@@ -196,8 +196,9 @@ static status give_grants(struct copying *self, const struct access_object *sour
 static status commit(struct copying *self, const struct copy_request *request)
 {
     struct catalog_context *catalog = self->catalog;
-    const struct catalog_copy copy = {request->commit, .ends_mark = self->is_move,
-                                      .takes_name = self->is_move};
+    const struct catalog_copy copy = {
+        request->commit, .ends_mark = self->is_move, .takes_name = self->is_move,
+        .arrived_ms = self->source.arrived_ms, .arrived_count = self->source.arrived_count};
     struct catalog_response response;
     struct access_object source;
     if (!str_eq(json_text(request->commit, "of"), self->source.uuid))

@@ -38,6 +38,7 @@
  *   C <wh:u32> q <id:u64>                 purge of a dropped table, until its files are deleted
  *   C <wh:u32> d <id:u64>                 dropped, and still restorable: JSON (undrop.c)
  *   C <wh:u32> D <expiry_ms:u64> <id:u64>  dropped objects, by the time until which they are kept
+ *   C <wh:u32> C <uuid>                   a table that was dropped without a purge (left_files.c)
  *   C <wh:u32> p <id:u64>                 a namespace, table or view that must not be dropped
  *   C <wh:u32> g                         tables whose files are being deleted (hold.c)
  *   C <wh:u32> l <path>                   tables and views with this location (catalog/claims.c)
@@ -175,6 +176,7 @@ enum key_kind {
     KEY_PURGE = 'q',
     KEY_DROPPED = 'd',
     KEY_DROPPED_EXPIRY = 'D',
+    KEY_LEFT_FILES = 'C',
     KEY_PROTECTED = 'p',
     KEY_HOLD = 'g',
     KEY_CLAIM = 'l',

@@ -8,6 +8,7 @@
 #include "base/property.h"
 #include "server/api/cost/cost.h"
 #include "state/catalog/maintenance/retention.h"
+#include "state/catalog/removal/left_files.h"
 #include "state/catalog/table/lineage.h"
 #include "state/catalog/table/scan_rows.h"
 
@@ -54,7 +55,8 @@ static void write_word(struct buf *out, struct str word)
     buf_str(out, is_plain ? STR("") : STR("'"));
 }
 
-/* `tarn table VERB FLAGS... --warehouse=W TABLE MORE...` */
+/* `tarn table VERB FLAGS... --warehouse=W TABLE MORE...`, or `tarn undrop VERB --warehouse=W` for
+ * the files that belong to no table. */
 struct wording {
     const char *verb;
     struct str flags[2];             /* may be empty */
@@ -66,14 +68,16 @@ static status write_command(const struct adviser *adviser, const struct wording 
 {
     const struct cost_item *item = adviser->item;
     const struct catalog_context *context = &adviser->query->context;
+    struct str name = item->type == COST_TABLE ? item->name : STR("");
     struct str words[5 + COUNTOF(wording->flags) + COUNTOF(wording->more)] = {
-        STR("table"), str_from(wording->verb), wording->flags[0], wording->flags[1]};
-    bool looks_like_flag = str_starts(item->name, STR("-"));
+        name.size > 0 ? STR("table") : STR("undrop"), str_from(wording->verb), wording->flags[0],
+        wording->flags[1]};
+    bool looks_like_flag = str_starts(name, STR("-"));
     struct json_writer w;
     struct buf text, json;
     TRY(TEXT_PRINTF(adviser->arena, words[4], context->diag, "--warehouse=%.*s",
                     STR_ARG(item->warehouse->name)));
-    words[6] = item->name;
+    words[6] = name;
     for (size_t i = 0; i < COUNTOF(wording->more); i++) {
         words[7 + i] = wording->more[i];
         looks_like_flag |= str_starts(wording->more[i], STR("-"));
@@ -112,7 +116,8 @@ static status offer(const struct adviser *adviser, struct saving saving,
     struct cost_savings *savings = adviser->savings;
     struct arena *arena = adviser->query->context.arena;
     size_t at = BUF_COUNT(savings->items, struct saving);
-    if (saving.bytes <= usage_total(&adviser->numbers->bytes) / WORTH_ONE_IN)
+    if (adviser->item->type == COST_TABLE &&
+        saving.bytes <= usage_total(&adviser->numbers->bytes) / WORTH_ONE_IN)
         return OK;
     savings->count++;
     savings->monthly += saving.monthly;
@@ -121,7 +126,7 @@ static status offer(const struct adviser *adviser, struct saving saving,
     else if (compare_savings(&saving, &BUF_ITEMS(savings->items, struct saving)[--at]) >= 0)
         return OK;
     saving.warehouse = adviser->item->warehouse->name;
-    saving.table = arena_copy(arena, adviser->item->name);
+    saving.table = arena_copy(arena, saving.table.size > 0 ? saving.table : adviser->item->name);
     saving.why = saving.why.data == NULL ? saving.why : arena_copy(arena, saving.why);
     TRY(write_command(adviser, command, &saving.command));
     if (strcmp(saving.kind, "drop-ref") == 0)
@@ -237,15 +242,14 @@ static status is_retained(const struct adviser *adviser, bool *out)
 
 /* --- old snapshots and orphans --- */
 
-/* A change of the table makes the meter count again, but a change of its policy does not. */
+/* A change of the table makes the meter count again, but a change of its policy or of the history
+ * window does not. */
 static bool would_expire(const struct adviser *adviser)
 {
     const struct cost_item *item = adviser->item;
     struct catalog_expiry expiry;
     if (adviser->numbers->expirable == 0 || !retention_allows_expiry(&adviser->retention))
         return false;
-    if (adviser->retention.snapshots.policy.size == 0)
-        return true;
     status found = catalog_expiry_find(item->context, item->warehouse->name, item->ident,
                                        &(struct catalog_expiry_rules){.keep = 0}, 0, &expiry);
     diag_reset(item->context->diag);
@@ -322,6 +326,42 @@ static status find_tier(const struct adviser *adviser, struct saving *out_saving
                        reads);
 }
 
+/* --- tables that were dropped without a purge --- */
+
+static status advise_left_files(const struct adviser *adviser)
+{
+    enum { NAMED_MAX = 3, COUNTED_MAX = 10000 };
+    const struct cost_item *item = adviser->item;
+    struct usage_bytes bytes = {{{0}}};
+    struct str after = STR("");
+    struct buf all, why;
+    buf_init(&all, adviser->arena, SIZE_MAX);
+    buf_init(&why, adviser->arena, SIZE_MAX);
+    TRY(left_files_list(item->context, item->warehouse, after, COUNTED_MAX, &all, &after));
+    size_t count = BUF_COUNT(all, struct left_files);
+    if (count == 0)
+        return OK;
+    buf_str(&why, STR("a drop without a purge has left the files in "));
+    for (size_t i = 0; i < count; i++) {
+        const struct left_files *left = &BUF_ITEMS(all, struct left_files)[i];
+        bytes.of[HOLDER_LIVE][STORED_HOT] += left->bytes;
+        if (i < NAMED_MAX)
+            buf_printf(&why, "%s%.*s", i == 0 ? "" : ", ", STR_ARG(left->location));
+    }
+    if (count > NAMED_MAX)
+        buf_printf(&why, " and %zu more folders", count - NAMED_MAX);
+    buf_str(&why, STR("; they are deleted once their table cannot be restored"));
+    TRY(buf_finish(&why, "the advice", item->context->diag));
+    const struct saving saving = {.kind = "dropped-tables",
+                                  .table = arena_printf(adviser->arena, "(%s%zu dropped table%s)",
+                                                        after.size > 0 ? "over " : "", count,
+                                                        count == 1 ? "" : "s"),
+                                  .why = buf_view(&why),
+                                  .bytes = usage_total(&bytes),
+                                  .monthly = worth_of_bytes(item->store, &bytes)};
+    return offer(adviser, saving, &(struct wording){"purge"}, NULL);
+}
+
 /* --- all --- */
 
 /* Others read a Delta log or a Hive table without asking, and own the files of a followed table. */
@@ -369,6 +409,8 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
     struct wording tier = {.verb = NULL};
     struct saving moved;
     bool is_kept = true;
+    if (item->type == COST_REST)
+        return advise_left_files(&adviser);
     if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed ||
         numbers->listed_ms == 0 || numbers->missing > 0)
         return OK;

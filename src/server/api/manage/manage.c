@@ -213,6 +213,19 @@ static void start_change(struct manage_call *call)
         fail(call, result);
 }
 
+static status fetch(struct pool_job *job)
+{
+    struct manage_call *call = CONTAINER_OF(job, struct manage_call, job);
+    return call->fetch(call);
+}
+
+static void fetched(struct pool_job *job, status result)
+{
+    struct manage_call *call = CONTAINER_OF(job, struct manage_call, job);
+    call->result = result;
+    http_exchange_post(call->exchange, is_ok(result) ? change_again : respond);
+}
+
 /* Nothing is prepared for a client that may not make the change. The request is still evaluated,
  * which refuses it and makes its audit record. */
 static void prepare(struct http_exchange *exchange)
@@ -229,9 +242,17 @@ static void prepare(struct http_exchange *exchange)
         kv_snapshot_close(call->snapshot);
         call->snapshot = NULL;
     }
-    if (is_ok(result))
+    if (is_ok(result) && call->fetch != NULL) {
+        call->job = (struct pool_job){.work = fetch,
+                                      .done = fetched,
+                                      .diag = &call->diag,
+                                      .scope = http_exchange_scope(exchange)};
+        result =
+            pool_job_submit(call->api->pool, call->api->env, str_hash(exchange->path), &call->job);
+    } else if (is_ok(result)) {
         start_change(call);
-    else
+    }
+    if (!is_ok(result))
         fail(call, result);
 }
 

@@ -3,6 +3,7 @@
  * manage_check.c - the privileges for the routes of the management API.
  */
 #include "server/api/manage/manage_internal.h"
+#include "state/access/requests.h"
 
 static status find_warehouse(struct manage_call *call, struct access_object *out)
 {
@@ -36,6 +37,13 @@ status manage__need(struct manage_call *call, enum access_kind kind,
     TRY(access_find(call->access, &warehouse, kind, ident, &object));
     access_note(call->access, &object);
     return as_in_path(call, access_need(call->access, &object, set));
+}
+
+void manage__take_below_window(struct manage_call *call, struct catalog_context *context)
+{
+    context->is_below_window = call->below_window;
+    if (call->below_window)
+        access_note_below_window(call->access);
 }
 
 status manage__as_owner(struct manage_call *call, const struct jobs_owner *owner,

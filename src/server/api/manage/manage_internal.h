@@ -54,7 +54,7 @@ struct manage_call {
     struct str warehouse; /* as in the path: a name or an id */
     struct catalog_ident ident;
     const struct json *body; /* NULL: none */
-    bool force;
+    bool force, below_window;
     struct str policy_type; /* lists only policies of this type; empty: all */
     struct str page_token;
     uint64_t page_size;
@@ -63,6 +63,8 @@ struct manage_call {
     struct access_context *access; /* of the read or change that runs */
     struct access_context access_of_read;
     bool is_unprepared; /* the request was refused, so `prepare` has not run */
+    /* Set by `prepare`: what a pool thread reads from a store before the change. */
+    status (*fetch)(struct manage_call *call);
     struct access_new_token token;
     uint64_t after;                   /* of the audit log */
     struct keyspace_fence lock_fence; /* header Tarn-Fence */
@@ -174,3 +176,6 @@ typedef void manage_FLOW(struct manage_call *call, manage_respond *respond);
 #pragma GCC diagnostic ignored "-Wredundant-decls"
 #include "server/api/manage/routes.def"
 #pragma GCC diagnostic pop
+
+/* manage_check.c: for a route whose rule demands `own`, and that takes below-window=true. */
+void manage__take_below_window(struct manage_call *call, struct catalog_context *context);

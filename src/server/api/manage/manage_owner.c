@@ -63,12 +63,14 @@ static status write_table(struct catalog_context *context, struct object_store *
 {
     struct newer_metadata newer;
     struct catalog_hive_table hive;
-    bool is_imported = false;
+    bool is_imported = false, is_exported = false;
+    TRY(owner_is_exported(context, warehouse->id, table->id, &is_exported));
     TRY(owner_is_imported(context, warehouse->id, table->id, &is_imported));
     TRY(newer_metadata_find(context, store, warehouse, table->id, &newer));
     jw_object(w);
     catalog_ident_write(w, &table->ident, "name");
     jw_put_bool(w, "imported", is_imported);
+    jw_put_bool(w, "exported", is_exported);
     TRY(find_hive(context, warehouse, &table->ident, &hive));
     if (catalog_hive_is_unfinished(&hive))
         jw_put_bool(w, "unfinished", true);
@@ -113,6 +115,39 @@ status manage__ownership_tables(struct manage_call *call)
     else
         jw_str(&w, next);
     jw_end(&w);
+    return OK;
+}
+
+/* --- exporting --- */
+
+/* A table that is gone by now needs no mark, and fails when the export loads it. */
+static status mark_exported(struct manage_call *call, struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, const struct json *json)
+{
+    struct catalog_ident ident;
+    struct catalog__place place;
+    uint64_t id = 0;
+    TRY(catalog_ident_read(json, "name", "a table", context->arena, context->diag, &ident));
+    status found = manage__need(call, ACCESS_TABLE, &ident, PRIVILEGE_ALTER);
+    if (is_ok(found))
+        found = names__object_find(context, warehouse, &ident, CATALOG_OBJECT_TABLE, &place, &id);
+    if (status_class_of(found.code) != CLASS_NOT_FOUND)
+        return is_ok(found) ? owner_set_exported(context, warehouse->id, id) : found;
+    diag_reset(context->diag);
+    return OK;
+}
+
+status manage__export(struct manage_call *call, struct catalog_context *context)
+{
+    const struct json *tables = json_get(call->body, "tables"), *table = NULL;
+    struct catalog_warehouse warehouse;
+    context->view = kv_batch_reader(context->batch);
+    TRY(manage__warehouse(call, context->view, context->arena, &warehouse));
+    if (!json_is(tables, JSON_ARRAY) || json_size(tables) > RELEASED_MAX)
+        return FAIL(context->diag, INVALID, "an export has \"tables\" with at most %d names",
+                    RELEASED_MAX);
+    for (struct json_iter iter = json_iter(tables); json_next(&iter, NULL, &table);)
+        TRY(mark_exported(call, context, &warehouse, table));
     return OK;
 }
 

@@ -126,6 +126,8 @@ static status read_parameter(struct manage_call *call, struct str name, struct s
 {
     if (str_is(name, "force"))
         call->force = str_is(value, "true");
+    if (str_is(name, "below-window"))
+        call->below_window = str_is(value, "true");
     if (str_is(name, "namespace"))
         return api_split_namespace(call->exchange->arena, value, &call->diag, &call->ident);
     if (str_is(name, "target-name"))

@@ -194,6 +194,7 @@ status manage__expire(struct manage_call *call, struct catalog_context *context)
     struct json_iter iter;
     const struct json *target;
     TRY(targets_of(call, context, &warehouse, &iter));
+    manage__take_below_window(call, context);
     while (json_next(&iter, NULL, &target)) {
         uint64_t id = 0;
         TRY(target_id(context, &warehouse, target, &id));

@@ -316,6 +316,7 @@ status manage__warehouse_change(struct manage_call *call, struct catalog_context
 status manage__warehouse_drop(struct manage_call *call, struct pipelines_context *context)
 {
     bool has_ended = false;
+    manage__take_below_window(call, context->catalog);
     if (!call->force)
         TRY(catalog_warehouse_clear(context->catalog, &context->warehouse, &has_ended));
     call->clearing = has_ended ? context->warehouse.id : 0;

@@ -170,6 +170,11 @@ status call__check_deletes(struct api_call *call, const struct catalog_warehouse
                            struct diag *diag);
 /* register.c: reads the metadata file named by the body into call->request.metadata_file. */
 status call__read_metadata_file(struct api_call *call);
+/* Reads the text of a metadata file in the warehouse, compressed or not. It blocks. */
+struct object_store;
+status call_read_metadata(struct object_store *store, const struct catalog_warehouse *warehouse,
+                          struct str location, struct arena *arena, struct diag *diag,
+                          struct str *out);
 /* delta.c: makes the steps of call->delta ready. */
 status call__prepare_delta(struct api_call *call);
 /* The same for one step. Its results go to `arena`. ILLEGAL_ARGUMENT, DENIED: the table's log

@@ -12,9 +12,9 @@
 #include "state/catalog/lookup.h"
 #include "state/kv/cluster_version.h"
 
-/* Twice the size of a log entry. A larger file could not be registered. */
 enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
 
+/* Twice the size of a log entry. A larger file could not be registered. */
 /* The journal is asked, so a table whose files are missing for another reason can still be
  * registered, and then repaired. */
 static status check_not_deleted(struct api_call *call, const struct catalog_warehouse *warehouse,
@@ -40,21 +40,25 @@ static status check_not_deleted(struct api_call *call, const struct catalog_ware
                       "snapshot, so the table could not be read. Register a later metadata file");
 }
 
+status call_read_metadata(struct object_store *store, const struct catalog_warehouse *warehouse,
+                          struct str location, struct arena *arena, struct diag *diag,
+                          struct str *out)
+{
+    TRY(catalog_location_check(arena, warehouse, location, "metadata-location", diag, &location));
+    TRY(store->ops->read(store, location, METADATA_FILE_MAX_BYTES, arena, diag, out));
+    return gzip_is(*out) ? gzip_inflate(*out, METADATA_FILE_MAX_BYTES, arena, diag, out) : OK;
+}
+
 static status read_file(struct api_call *call, struct kv_reader *view, struct str location)
 {
     struct arena *arena = call->exchange->arena;
     struct catalog_warehouse warehouse;
     struct object_store *store;
-    struct str canonical;
     struct str bytes;
     TRY(catalog_warehouse_get(view, arena, call->request.warehouse, call->api->options, &call->diag,
                               &warehouse));
-    TRY(catalog_location_check(arena, &warehouse, location, "metadata-location", &call->diag,
-                               &canonical));
     TRY(stores_get(call->api->stores, &warehouse, &call->diag, &store));
-    TRY(store->ops->read(store, canonical, METADATA_FILE_MAX_BYTES, arena, &call->diag, &bytes));
-    if (gzip_is(bytes))
-        TRY(gzip_inflate(bytes, METADATA_FILE_MAX_BYTES, arena, &call->diag, &bytes));
+    TRY(call_read_metadata(store, &warehouse, location, arena, &call->diag, &bytes));
     call->request.metadata_file = bytes;
     if (call->request.op != CATALOG_TABLE_REGISTER)
         return OK;

@@ -158,7 +158,8 @@ static status read_order(struct passage *passage, struct catalog_context *contex
     TRY(stores_get(passage->gate->config.stores, &passage->warehouse, passage->diag,
                    &passage->batch.store));
     passage->referenced.store = passage->referenced.source_store = passage->batch.store;
-    TRY(owner_check(context, &passage->warehouse, passage->job.object_id, "Deleting files"));
+    TRY(owner_check_deletion(context, &passage->warehouse, passage->job.object_id,
+                             "Deleting files"));
     if (is_of_hive(passage->order))
         return OK;
     TRY(catalog_holding_get(context, passage->job.warehouse, passage->job.object_id, &table));

@@ -295,14 +295,16 @@ static status why_not(struct catalog_context *context, const struct catalog_drop
                       bool is_of_follower, const char **out)
 {
     struct catalog_holding table = {.is_followed = false};
-    bool has_gc = true, is_imported = false;
+    bool has_gc = true, is_imported = false, is_exported = false;
     if (is_of_follower)
         TRY(catalog_holding_get(context, job->warehouse, job->object_id, &table));
     if (!table.is_followed)
         TRY(catalog_files_may_delete(context->view, context->arena, job, context->diag, &has_gc));
     TRY(owner_is_imported(context, job->warehouse, job->object_id, &is_imported));
+    TRY(owner_is_exported(context, job->warehouse, job->object_id, &is_exported));
     *out = !has_gc       ? "its property gc.enabled is false"
            : is_imported ? "it was imported, and its old catalog may still use its files"
+           : is_exported ? "it was exported, and another catalog may use its files"
                          : NULL;
     return OK;
 }
@@ -316,7 +318,7 @@ status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
     struct str own = {"", 0};
     struct str uuid = {"", 0};
     size_t count = 0;
-    bool is_of_follower = false;
+    bool is_of_follower = false, is_named = false;
     TRY(referenced_tables_is_of_follower(&context, job, &is_of_follower));
     TRY(why_not(&context, job, is_of_follower, out_why_not));
     if (*out_why_not != NULL || job->kind == CATALOG_OBJECT_VIEW)
@@ -327,10 +329,15 @@ status referenced_tables_may_delete(struct kv_reader *view, struct arena *arena,
         TRY(find_uuid(view, arena, &jobs[i], &uuid));
         if (own.size == 0 || !str_eq(uuid, own))
             continue;
+        struct catalog_holding other;
         TRY(why_not(&context, &jobs[i], is_of_follower, out_why_not));
-        /* A table is older than the objects with its expired snapshots. */
-        if (*ret_table == 0 || jobs[i].object_id < *ret_table)
+        TRY(catalog_holding_get(&context, jobs[i].warehouse, jobs[i].object_id, &other));
+        /* A table is older than the objects with its expired snapshots, but younger than the table
+         * that it has replaced. */
+        if (other.standing == CATALOG_NAMED ||
+            (!is_named && (*ret_table == 0 || jobs[i].object_id < *ret_table)))
             *ret_table = jobs[i].object_id;
+        is_named |= other.standing == CATALOG_NAMED;
     }
     return OK;
 }

@@ -289,6 +289,8 @@ static status expire_change(struct catalog_work *work, struct catalog_context *c
         {"following-snapshots", following},
         {"removed-refs", expiry->ref_count},
         {"kept-snapshots", expiry->kept},
+        {"kept-since-arrival", expiry->arrived},
+        {expiry->is_below_window ? "removed-below-window" : "kept-by-window", expiry->in_window},
         {"removed-metadata-files", work->metadata_count},
         {"removed-schemas", expiry->schema_count},
         {"removed-specs", expiry->has_checked_specs ? expiry->spec_count : 0}};

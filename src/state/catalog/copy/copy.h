@@ -33,6 +33,8 @@ struct catalog_copy {
     bool takes_name;           /* Writers of the source may reach it under the source's name. */
     bool takes_any;            /* It may overwrite a table that is not marked as this copy. */
     uint64_t grace_ms;         /* how long the files of removed snapshots stay; 0: the usual time */
+    int64_t arrived_ms;        /* of the source, as in its header */
+    uint64_t arrived_count;
 };
 
 /*
@@ -72,6 +74,8 @@ struct catalog_copy_source {
     uint64_t id;
     struct str uuid, location, metadata_location;
     bool is_followed;
+    int64_t arrived_ms;
+    uint64_t arrived_count;
 };
 /* NO_SUCH_TABLE. */
 status catalog_copy_find_source(struct catalog_context *context,

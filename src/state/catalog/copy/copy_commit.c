@@ -4,12 +4,13 @@
  *
  * C1  It is an edit like any other, so the copy has its own versions, metadata files and history.
  * C2  Snapshots that the source has lost expire here too, and their files leave through the gate
- *     for deletes. A snapshot that a point of this warehouse keeps stays until a later run.
+ *     for deletes. A snapshot that a point or the history window of this warehouse keeps stays
+ *     until a later run. A standby has no window of its own, since its source has one.
  * C3  Numbers that are given out once never go back, even if the source's numbers are lower.
  */
 #include "state/catalog/copy/copy_internal.h"
 #include "state/catalog/events/events.h"
-#include "state/catalog/history/history_internal.h"
+#include "state/catalog/history/window.h"
 #include "state/catalog/lookup.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/names.h"
@@ -107,22 +108,44 @@ static status set_mark(struct table_edit *edit, const struct catalog_copy *copy)
 
 /* --- snapshots --- */
 
+/* A snapshot that the commit adds again only moves in the order, so the window loses nothing. */
+static status is_in_window(struct table_edit *edit, const struct window *window,
+                           const struct json *added, int64_t id, bool *out)
+{
+    struct table_snapshot_index index;
+    const struct json *json = NULL;
+    TRY(table__index_get(edit, id, &index, out));
+    *out = *out && window_keeps(window, id, index);
+    for (struct json_iter iter = json_iter(added); *out && json_next(&iter, NULL, &json);)
+        *out = json_i64_or(json, "snapshot-id", TABLE_NO_SNAPSHOT) != id;
+    return OK;
+}
+
 /* C2 */
-static status remove_snapshots(struct table_edit *edit, const struct json *ids, bool *out_has_own)
+static status remove_snapshots(struct table_edit *edit, const struct json *commit,
+                               bool *out_has_own)
 {
     struct catalog_context *context = edit->context;
+    const struct json *ids = json_get(commit, "removed-snapshots");
+    const struct json *added = json_get(json_get(commit, "metadata"), "snapshots");
+    struct window window = {.is_on = false};
     struct buf text = rows__buf(context);
     const struct json *json = NULL;
     struct json_writer w;
     json_writer_init(&w, &text);
     jw_object(&w);
     jw_put_array(&w, "snapshot-ids");
+    edit->removal.keep_files_ms = context->keep_expired_ms;
+    if (json_size(ids) > 0 && !edit->creating && !context->is_replica)
+        TRY(window_open(context, &edit->place->warehouse, edit->id, &window));
     for (struct json_iter iter = json_iter(ids); json_next(&iter, NULL, &json);) {
         int64_t id = 0;
         if (!json_as_i64(json, &id))
             return FAIL(context->diag, INVALID, "%s: a snapshot id is no number", what);
+        bool stays = false;
+        TRY(is_in_window(edit, &window, added, id, &stays));
         status may = points__check_removal(edit, id);
-        if (may.code == STATUS_COMMIT_FAILED) {
+        if (stays || may.code == STATUS_COMMIT_FAILED) {
             diag_reset(context->diag);
             *out_has_own = true;
             continue;
@@ -206,6 +229,19 @@ static status take_history(struct table_edit *edit, const struct json *commit)
     return OK;
 }
 
+/* A standby cannot see which snapshots its source was registered with, so it keeps them all. */
+static status take_arrival(struct table_edit *edit, const struct catalog_copy *copy)
+{
+    struct catalog_context *context = edit->context;
+    bool is_loaded = context->is_replica && edit->now.snapshot_count > 1, is_known = false;
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_5_1, context->diag, &is_known));
+    if (!edit->creating || !is_known)
+        return OK;
+    edit->now.arrived_ms = is_loaded ? catalog_now_ms(context) : copy->arrived_ms;
+    edit->now.arrived_count = is_loaded ? edit->now.snapshot_count : copy->arrived_count;
+    return OK;
+}
+
 /* --- the whole --- */
 
 static status apply(struct table_edit *edit, const struct catalog_copy *copy,
@@ -215,11 +251,12 @@ static status apply(struct table_edit *edit, const struct catalog_copy *copy,
     bool has_own = false;
     TRY(json_need_object(copy->commit, "metadata", what, edit->context->diag, &metadata));
     TRY(take_numbers(edit, metadata));
-    TRY(remove_snapshots(edit, json_get(copy->commit, "removed-snapshots"), &has_own));
+    TRY(remove_snapshots(edit, copy->commit, &has_own));
     TRY(copy__definitions(edit, metadata, has_own));
     TRY(copy__properties(edit, metadata));
     TRY(set_mark(edit, copy));
     TRY(take_history(edit, copy->commit));
+    TRY(take_arrival(edit, copy));
     TRY(copy__refs(edit, metadata));
     TRY(copy__statistics(edit, metadata));
     TRY(copy__delta(edit, delta));

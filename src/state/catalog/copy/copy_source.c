@@ -25,8 +25,13 @@ status catalog_copy_find_source(struct catalog_context *context,
     TRY(names__object_find(context, warehouse, ident, CATALOG_OBJECT_TABLE, &place, &id));
     TRY(table__header_get(context->view, context->arena, warehouse->id, id, context->diag,
                           &header));
-    *out = (struct catalog_copy_source){id, header.uuid, header.location, header.metadata_location,
-                                        table__is_followed(&header)};
+    *out = (struct catalog_copy_source){id,
+                                        header.uuid,
+                                        header.location,
+                                        header.metadata_location,
+                                        table__is_followed(&header),
+                                        header.arrived_ms,
+                                        header.arrived_count};
     return OK;
 }
 

@@ -103,7 +103,7 @@ status hive__take_file(struct table_edit *edit)
     TRY(check_schemas(edit, hive->metadata));
     /* After a lost answer, the client looks for this name to see if it has committed (V2). */
     edit->client_file = hive->file;
-    return take_log(edit, hive);
+    return edit->removal.spares ? OK : take_log(edit, hive);
 }
 
 /* --- reading --- */

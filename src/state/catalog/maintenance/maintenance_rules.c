@@ -17,6 +17,8 @@
 enum {
     MANIFESTS_MORE = 100,
     SNAPSHOTS_MANY = 500,
+    EXPIRY_PAUSE_MS_MIN = 1000,
+    REFS_LOOKED_AT = 1000,
     METADATA_PAUSE_MS_MIN = 60000,
     ROWS_SHARE = 10 /* a tenth of the rows is new: planners' estimates are wrong by as much */
 };
@@ -139,23 +141,74 @@ static void check_manifests(struct check *check)
                         arena_printf(check->context->arena, "%" PRIu64 " manifests", kept + made));
 }
 
-/* Due once a day at most: snapshots become old with time, not with commits. */
+/* Whether a branch or tag has a retention of its own that has something to remove. Only the first
+ * refs are read, because this runs after commits. */
+static status find_due_ref(struct check *check, struct kv_cursor *cursor, bool *out)
+{
+    struct catalog_context *context = check->context;
+    for (size_t i = 0; i < REFS_LOOKED_AT && !*out; i++) {
+        const struct json *json = NULL;
+        struct str key, row;
+        struct table_ref ref;
+        bool found = false;
+        TRY(kv_next(cursor, context->diag, &key, &row, &found));
+        if (!found)
+            break;
+        TRY(table__fragment(context, row, &json));
+        TRY(table__ref_parse(json, json_text(json, "name"), context->diag, &ref));
+        uint64_t age_ms = retention_of_ref(&check->out->retention, &ref).age_ms;
+        *out = !ref.is_tag && ref.has_max_snapshot_age;
+        if (*out || age_ms > (uint64_t)catalog_now_ms(context) || str_is(ref.name, "main") ||
+            check->snapshot == NULL)
+            continue;
+        TRY(catalog_scan_snapshot(&check->rows, ref.snapshot_id, context->diag, &json));
+        *out = json_i64_or(json, "timestamp-ms", INT64_MAX) <
+               catalog_now_ms(context) - (int64_t)age_ms;
+    }
+    return OK;
+}
+
+static status has_due_ref(struct check *check, bool *out)
+{
+    struct catalog_context *context = check->context;
+    struct key refs = key_part(check->out->warehouse, KEY_TABLE, check->out->table, PART_REF);
+    struct kv_cursor *cursor = NULL;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&refs), context->diag, &cursor));
+    status result = find_due_ref(check, cursor, out);
+    kv_close(cursor);
+    return result;
+}
+
+/*
+ * A retention that somebody has chosen applies to any number of snapshots. The default one waits
+ * until the table has many of its own. Snapshots become old with time, not with commits, so the
+ * task pauses for a fifth of the time that they stay.
+ */
 static status check_snapshots(struct check *check)
 {
     struct catalog_context *context = check->context;
-    uint64_t now = (uint64_t)catalog_now_ms(context);
-    uint64_t count = check->header.snapshot_count;
+    struct maintenance_advice *advice = &check->out->advice[MAINTENANCE_EXPIRE];
     const struct retention *retention = &check->out->retention;
-    uint64_t first = 0;
+    uint64_t now = (uint64_t)catalog_now_ms(context), count = check->header.snapshot_count;
+    uint64_t stay_ms = u64_max(retention->age_ms, check->window_ms), first = 0;
+    uint64_t pause_ms = u64_min(u64_max(stay_ms / 5, EXPIRY_PAUSE_MS_MIN), day_ms);
     TRY(retention__oldest_ms(context, check->out->warehouse, check->out->table, &check->header,
                              &first));
-    bool is_due = maintenance__is_allowed(check, MAINTENANCE_EXPIRE) &&
-                  count > maintenance__threshold(check, MAINTENANCE_EXPIRE, SNAPSHOTS_MANY) &&
-                  first != 0 && first < (uint64_t)retention->older_than_ms &&
-                  check->marks.expired_ms + day_ms < now && retention_allows_expiry(retention);
+    bool may = maintenance__is_allowed(check, MAINTENANCE_EXPIRE) &&
+               check->marks.expired_ms + pause_ms < now && retention_allows_expiry(retention);
+    uint64_t arrived =
+        first <= (uint64_t)check->header.arrived_ms ? check->header.arrived_count : 0;
+    bool is_due = may && first != 0 && first < now - u64_min(stay_ms, now) &&
+                  count > (retention->is_chosen ? retention->keep : SNAPSHOTS_MANY + arrived);
+    if (may && !is_due && count > 1) {
+        TRY(has_due_ref(check, &is_due));
+        /* The other branches keep all, since the automatic task takes the earlier of two times. */
+        advice->options =
+            is_due && !retention->is_chosen ? STR("{\"older-than-ms\":1}") : advice->options;
+    }
     if (is_due)
         check->out->marks.expired_ms = now;
-    check->out->advice[MAINTENANCE_EXPIRE].fewer = is_due ? count - 1 : 0;
+    advice->fewer = is_due ? count - 1 : 0;
     maintenance__advise(
         check, MAINTENANCE_EXPIRE, is_due,
         arena_printf(context->arena, "%" PRIu64 " snapshots, the oldest of them %" PRIu64 " days",
@@ -296,6 +349,7 @@ static status find_table(struct check *check, struct str warehouse,
     TRY(names__object_find(context, &found, ident, CATALOG_OBJECT_TABLE, &place,
                            &check->out->table));
     check->out->warehouse = found.id;
+    check->window_ms = catalog_window_ms(&found);
     TRY(read_policies(check, place.namespace_id));
     TRY(retention_of(context, found.id, check->out->table, place.namespace_id,
                      &check->out->retention));

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/property.h"
 #include "state/catalog/operations.h"
+#include "state/catalog/removal/owner.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"
@@ -58,7 +59,9 @@ static void read_numbers(const struct json *properties, const struct json *confi
 
     if (!property_as_u64(json_get(config, "min_snapshot_to_keep"), &floor->keep))
         (void)property_as_u64(json_get(config, "min-snapshots-to-keep"), &floor->keep);
-    (void)read_property(properties, "history.expire.min-snapshots-to-keep", out, &out->keep);
+    out->is_chosen =
+        read_property(properties, "history.expire.min-snapshots-to-keep", out, &out->keep) ||
+        has_age || floor->policy.size > 0;
     out->keep = u64_max(u64_max(out->keep, floor->keep), 1);
 
     (void)read_age(config, "max_ref_age_days", "max-ref-age-ms", &floor->ref_age_ms);
@@ -168,6 +171,7 @@ status retention_of(struct catalog_context *context, uint32_t warehouse, uint64_
                     &made.snapshots, &content));
     read_numbers(properties, json_get(content, "config"), &made);
     made.is_gc_off &= !table__is_followed(&header); /* it loses only files that tarn wrote */
+    TRY(owner_is_exported(context, warehouse, table, &made.is_exported));
     static const char removes_old[] = "write.metadata.delete-after-commit.enabled";
     made.keeps_metadata = !property_flag(properties, removes_old, true);
     made.has_old_metadata =
@@ -197,6 +201,7 @@ uint64_t retention_hash(const struct retention *retention)
     const struct retention_floor *floor = &retention->snapshots;
     const uint64_t numbers[] = {retention_allows_expiry(retention),
                                 retention->is_gc_off,
+                                retention->is_chosen,
                                 retention->age_ms,
                                 retention->keep,
                                 retention->ref_age_ms,
@@ -215,6 +220,7 @@ struct catalog_expiry_rules retention_asked(const struct json *input)
     (void)property_as_u64(json_get(input, "older-than-ms"), &asked.older_than_ms);
     (void)property_as_u64(json_get(input, "keep"), &asked.keep);
     (void)property_as_u64(json_get(input, "max-ref-age-ms"), &asked.ref_age_ms);
+    asked.is_below_window = property_flag(input, RETENTION_BELOW_WINDOW, false);
     if (!json_is_null(json_get(input, RETENTION_CONFIRMATION)))
         asked.below = property_flag(input, RETENTION_CONFIRMATION, false) ? CATALOG_BELOW_CONFIRMED
                                                                           : CATALOG_BELOW_KEPT;
@@ -312,6 +318,8 @@ status retention_ask_for_expiry(struct retention *retention,
         retention->older_than_ms = i64_min(retention->older_than_ms, before.older_than_ms);
         retention->keep = u64_max(retention->keep, before.keep);
         retention->ref_age_ms = u64_max(retention->ref_age_ms, before.ref_age_ms);
+    } else {
+        retention->is_chosen |= asked->older_than_ms != 0 || asked->keep != 0;
     }
     return OK;
 }

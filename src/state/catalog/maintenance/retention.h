@@ -15,6 +15,8 @@
 
 /* The field of a task's input that confirms it (T3). Each refusal names it, in quotes. */
 #define RETENTION_CONFIRMATION "below-policy"
+/* The field of a task's input, and the parameter of a drop, that goes below the history window. */
+#define RETENTION_BELOW_WINDOW "below-window"
 /* How long the files of an expiry or a search for orphans wait, unless the task says otherwise. */
 #define RETENTION_GRACE_MS (UINT64_C(24) * 3600 * 1000)
 
@@ -30,6 +32,8 @@ struct retention {
     int64_t now_ms;
     bool is_gc_off;           /* gc.enabled=false forbids an expiry */
     const char *bad_property; /* one that is no number, which forbids it too; NULL: none */
+    bool is_exported;         /* Another catalog may use its files, which forbids it as well. */
+    bool is_chosen;           /* A property, a policy or the task gives an age or a number. */
 
     struct retention_floor snapshots;
     uint64_t age_ms;       /* of snapshots */
@@ -66,7 +70,7 @@ struct retention retention_of_properties(const struct json *properties, int64_t 
 
 static inline bool retention_allows_expiry(const struct retention *retention)
 {
-    return !retention->is_gc_off && retention->bad_property == NULL &&
+    return !retention->is_gc_off && !retention->is_exported && retention->bad_property == NULL &&
            !retention->snapshots.keeps_all;
 }
 /* A metadata file goes if it was replaced before `older_than_ms`. */

@@ -282,8 +282,11 @@ status borrowing_lender(struct catalog_context *context, const struct catalog_dr
                                 (struct claims_owner){.id = job->object_id}, &owners, &count));
     for (size_t i = 0; i < count; i++) {
         TRY(catalog_holding_get(context, job->warehouse, owners[i].id, &other));
-        if (!other.is_expired && str_eq(other.uuid, own.uuid))
-            out->object_id = other.id;
+        if (other.is_expired || !str_eq(other.uuid, own.uuid))
+            continue;
+        out->object_id = other.id;
+        if (other.standing == CATALOG_NAMED) /* and not one that it has replaced */
+            break;
     }
     return OK;
 }

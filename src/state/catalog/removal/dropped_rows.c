@@ -12,6 +12,7 @@
  * U3  An object of expired snapshots (table_expired.c) waits here, too. It never had a name and
  *     gets none.
  * U4  An object that a point keeps waits beyond its time, with the expires-ms POINT_KEPT_UNTIL_MS.
+ * U5  No object ends within the history window, even if it was dropped under a shorter one.
  */
 #include "state/catalog/removal/dropped_rows.h"
 
@@ -46,7 +47,7 @@ static status read_levels(const struct fields_reader *reader, const struct json 
     return catalog__namespace_parse(&context, value, "a dropped object", at);
 }
 
-static const struct field_form levels_form = {.write = write_levels, .read = read_levels};
+const struct field_form dropped__levels_form = {.write = write_levels, .read = read_levels};
 
 #define ROW(name, kind, member)                                                                    \
     FIELD(struct catalog_dropped, name, kind, member, FIELD_ALWAYS | FIELD_NEEDED)
@@ -55,7 +56,7 @@ static const struct field row_items[] = {
                &catalog_kind_flag),
     ROW("purge", FIELD_BOOL, purge),
     FIELD_FORM(struct catalog_dropped, "namespace", ident, FIELD_ALWAYS | FIELD_NEEDED,
-               &levels_form),
+               &dropped__levels_form),
     ROW("name", FIELD_TEXT, ident.name),
     ROW("dropped-ms", FIELD_U64, dropped_ms),
     ROW("expires-ms", FIELD_U64, expires_ms),
@@ -109,33 +110,24 @@ status dropped__is_kept(struct catalog_context *context, const struct catalog_dr
     return OK;
 }
 
-status undrop__put_if_kept(struct catalog_context *context, const struct catalog__place *place,
-                           struct catalog_drop_job object, bool *out_is_kept)
+status undrop__put(struct catalog_context *context, const struct catalog__place *place,
+                   struct catalog_drop_job object, uint64_t keep_ms, bool *out_is_kept)
 {
+    uint64_t now_ms = (uint64_t)catalog_now_ms(context);
     const struct catalog_dropped dropped = {.warehouse = place->warehouse.id,
                                             .id = object.object_id,
                                             .kind = object.kind,
                                             .purge = object.purge,
                                             .ident = place->ident,
-                                            .dropped_ms = (uint64_t)catalog_now_ms(context),
-                                            .expires_ms = POINT_KEPT_UNTIL_MS};
+                                            .dropped_ms = now_ms,
+                                            .expires_ms = keep_ms > 0 ? now_ms + keep_ms
+                                                                      : POINT_KEPT_UNTIL_MS};
     const struct point_object named = {dropped.warehouse, dropped.id, place->namespace_id};
     const struct point *keeper = NULL;
-    if (history_is_kept(&place->warehouse))
+    if (keep_ms == 0 && history_is_kept(&place->warehouse))
         TRY(points__keeper(context, named, &keeper));
-    *out_is_kept = keeper != NULL;
-    return keeper != NULL ? put_rows(context, &dropped) : OK;
-}
-
-status undrop__put(struct catalog_context *context, const struct catalog__place *place, uint64_t id,
-                   enum catalog_object kind, bool purge)
-{
-    struct catalog_dropped dropped = {.warehouse = place->warehouse.id,
-                                      .id = id,
-                                      .kind = kind,
-                                      .purge = purge,
-                                      .ident = place->ident};
-    return dropped__put(context, &dropped, place->warehouse.undrop_ms);
+    *out_is_kept = keep_ms > 0 || keeper != NULL;
+    return *out_is_kept ? put_rows(context, &dropped) : OK;
 }
 
 status undrop__put_expired(struct catalog_context *context, const struct catalog__place *place,
@@ -173,7 +165,8 @@ status dropped__forget(struct catalog_context *context, const struct catalog_dro
     return kv_delete(context->batch, key_str(&expiry), context->diag);
 }
 
-status undrop__keep_files(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+status undrop__set_purge(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                         bool purge)
 {
     struct catalog_dropped dropped = {.warehouse = warehouse, .id = id};
     struct key key = dropped__key(warehouse, id);
@@ -183,6 +176,6 @@ status undrop__keep_files(struct catalog_context *context, uint32_t warehouse, u
     if (!found)
         return OK;
     TRY(dropped__read(context, value, &dropped));
-    dropped.purge = false;
+    dropped.purge = purge;
     return rows__put_struct(context, &key, &row_fields, &dropped);
 }

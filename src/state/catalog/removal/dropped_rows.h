@@ -3,8 +3,12 @@
 /*
  * dropped_rows.h - reads and deletes the rows of one dropped object, for undrop.c.
  */
+#include "base/fields.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/catalog_internal.h"
+
+/* The levels of a struct catalog_ident, as a field of a row. */
+extern const struct field_form dropped__levels_form;
 
 struct key dropped__key(uint32_t warehouse, uint64_t id);
 /* Reads the value of such a row. Warehouse and id are in its key. */

@@ -4,14 +4,17 @@
  * them.
  *
  * The rules are those of Iceberg's expireSnapshots, with the numbers of the table's retention
- * (maintenance/retention.h). The table may change between the choice and the
- * commit. So the commit itself refuses to remove a snapshot that a branch or tag names by then.
+ * (maintenance/retention.h). The history window is a floor under them (history/window.h), and
+ * snapshots that arrived with the table stay until somebody has chosen a retention.
+ *
+ * The table may change between the choice and the commit. So the commit itself refuses to remove a snapshot that a branch or tag names by then.
  */
 #include "state/catalog/administration.h"
-#include "state/catalog/history/history.h"
+#include "state/catalog/history/window.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/operations.h"
 #include "state/catalog/removal/expire_unused.h"
+#include "state/catalog/removal/owner.h"
 #include "state/catalog/table/table.h"
 
 #include <inttypes.h>
@@ -28,12 +31,8 @@ struct kept_snapshot {
 };
 struct choice {
     struct catalog_context *context;
-    uint32_t warehouse;
+    struct catalog_warehouse warehouse;
     uint64_t table, namespace_id;
-    uint64_t window_ms; /* of the warehouse's history; 0: it keeps none */
-    bool is_window_chosen;
-    bool has_main_age;    /* the branch main says how long its snapshots stay */
-    int64_t replaced_ms;  /* a snapshot stays so long after the next one; -1: not at all */
     struct key snapshots; /* prefixes of the table's rows */
     struct key refs;
     const struct json *without_refs;
@@ -92,14 +91,14 @@ static status open_choice(struct choice *choice, struct str warehouse,
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "Cannot expire snapshots: GC is disabled (deleting files may corrupt other "
                     "tables)");
+    if (choice->retention.is_exported)
+        TRY(owner_check_deletion(context, &found, id, "An expiry"));
     if (choice->retention.bad_property != NULL)
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "The table's property %s must be a number",
                     choice->retention.bad_property);
-    choice->warehouse = found.id;
+    choice->warehouse = found;
     choice->table = id;
     choice->namespace_id = place.namespace_id;
-    choice->window_ms = history_is_kept(&found) ? found.history_ms : 0;
-    choice->is_window_chosen = found.is_history_chosen;
     choice->snapshots = key_part(found.id, KEY_TABLE, id, PART_SNAPSHOT);
     choice->refs = key_part(found.id, KEY_TABLE, id, PART_REF);
     return OK;
@@ -190,7 +189,8 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
     TRY(table__ref_parse(row, name, choice->context->diag, &ref));
     const struct retention_of_ref own = retention_of_ref(&choice->retention, &ref);
     uint64_t age = own.age_ms;
-    choice->has_main_age |= str_is(name, "main") && ref.has_max_snapshot_age;
+    choice->retention.is_chosen |=
+        str_is(name, "main") && (ref.has_max_snapshot_age || ref.has_min_snapshots);
     snapshot = find_snapshot(choice, ref.snapshot_id);
     uint64_t now = (uint64_t)catalog_now_ms(choice->context);
     bool is_old = snapshot != NULL && age < now && snapshot->timestamp_ms < (int64_t)(now - age);
@@ -212,26 +212,19 @@ static status keep_replaced(struct choice *choice, struct arena *arena, struct s
     (void)key;
     (void)out;
     int64_t at_ms = json_i64_or(row, "timestamp-ms", 0);
-    if (replaced != NULL && at_ms > catalog_now_ms(choice->context) - choice->replaced_ms)
+    if (replaced != NULL && at_ms > catalog_now_ms(choice->context) - choice->retention.delta_ms)
         replaced->stays = true;
     return json_need_i64(row, "snapshot-id", "a log entry", choice->context->diag, &choice->logged);
 }
 
-/* Delta promises the files of a version for some time after the next one, and so does the history
- * window. But the window yields to the age of a task. A window that nobody has chosen also yields
- * to any other age, because that age may be meant to erase data. */
-static status keep_recent(struct choice *choice, const struct catalog_expiry_rules *rules)
+/* Delta promises the files of a version for some time after the next one. */
+static status keep_for_delta(struct choice *choice)
 {
     struct catalog_context *context = choice->context;
-    struct key log = key_part(choice->warehouse, KEY_TABLE, choice->table, PART_LOG);
+    struct key log = key_part(choice->warehouse.id, KEY_TABLE, choice->table, PART_LOG);
     struct kv_cursor *cursor = NULL;
-    bool has_age = choice->retention.age_ms < HISTORY_DEFAULT_MS || choice->has_main_age;
-    bool yields = (rules->older_than_ms != 0 && rules->below != CATALOG_BELOW_AUTOMATIC) ||
-                  (has_age && !choice->is_window_chosen) || choice->window_ms == 0;
-    choice->replaced_ms =
-        i64_max(choice->retention.delta_ms, yields ? -1 : (int64_t)choice->window_ms);
     choice->logged = TABLE_NO_SNAPSHOT;
-    if (choice->replaced_ms < 0)
+    if (choice->retention.delta_ms < 0)
         return OK;
     TRY(packs_scan(context->view, context->arena, &log, choice->header.first_log,
                    choice->header.next_log, context->diag, &cursor));
@@ -240,7 +233,7 @@ static status keep_recent(struct choice *choice, const struct catalog_expiry_rul
 
 static status keep_for_points(struct choice *choice)
 {
-    const struct point_object table = {choice->warehouse, choice->table, choice->namespace_id};
+    const struct point_object table = {choice->warehouse.id, choice->table, choice->namespace_id};
     struct buf kept = rows__buf(choice->context);
     TRY(points_snapshots(choice->context, table, &kept));
     for (size_t i = 0; i < BUF_COUNT(kept, struct point_snapshot); i++) {
@@ -248,6 +241,42 @@ static status keep_for_points(struct choice *choice)
             find_snapshot(choice, BUF_ITEMS(kept, struct point_snapshot)[i].id);
         if (snapshot != NULL)
             snapshot->stays = true;
+    }
+    return OK;
+}
+
+static bool would_stay(const struct choice *choice, const struct kept_snapshot *snapshot)
+{
+    return snapshot->stays ||
+           (!snapshot->is_led_to && snapshot->timestamp_ms >= choice->retention.older_than_ms);
+}
+
+/* Call it last, so that it counts only the snapshots that have no other reason to stay. */
+static status keep_arrived_and_shown(struct choice *choice, bool is_below_window,
+                                     struct catalog_expiry *out)
+{
+    struct catalog_context *context = choice->context;
+    struct window window;
+    TRY(window_open(context, &choice->warehouse, choice->table, &window));
+    for (size_t i = 0; i < choice->count; i++) {
+        struct kept_snapshot *snapshot = &choice->all[i];
+        struct key key = key_part(choice->warehouse.id, KEY_TABLE, choice->table, PART_SNAPSHOT_ID);
+        struct str row;
+        bool found = false;
+        if (would_stay(choice, snapshot))
+            continue;
+        if (!choice->retention.is_chosen && choice->header.arrived_ms != 0 &&
+            snapshot->timestamp_ms <= choice->header.arrived_ms) {
+            snapshot->stays = true;
+            out->arrived++;
+            continue;
+        }
+        key_i64(&key, snapshot->id);
+        TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+        if (found && window_keeps(&window, snapshot->id, table__index_decode(row))) {
+            snapshot->stays = !is_below_window;
+            out->in_window++;
+        }
     }
     return OK;
 }
@@ -264,8 +293,7 @@ static status take(struct choice *choice, size_t max, struct catalog_expiry *out
         qsort(choice->all, choice->count, sizeof(*choice->all), by_ordinal);
     for (size_t i = 0; i < choice->count; i++) {
         const struct kept_snapshot *snapshot = &choice->all[i];
-        if (snapshot->stays ||
-            (!snapshot->is_led_to && snapshot->timestamp_ms >= choice->retention.older_than_ms)) {
+        if (would_stay(choice, snapshot)) {
             kept[out->kept++] = snapshot->needs;
         } else if (out->snapshot_count < max) {
             out->snapshots[out->snapshot_count++] = snapshot->id;
@@ -277,7 +305,7 @@ static status take(struct choice *choice, size_t max, struct catalog_expiry *out
     ASSERT(out->kept + out->snapshot_count + out->more == choice->count);
     if (last == NULL || out->more > 0)
         return OK;
-    return expire_find_unused(choice->context, choice->warehouse, choice->table, &choice->header,
+    return expire_find_unused(choice->context, choice->warehouse.id, choice->table, &choice->header,
                               &last->needs, kept, out->kept, out);
 }
 
@@ -292,6 +320,7 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
     out->retention_hash = retention_hash(&choice.retention);
     TRY(retention_ask_for_expiry(&choice.retention, rules, context->diag));
     out->policy = arena_copy(context->arena, choice.retention.snapshots.policy);
+    out->is_below_window = rules->is_below_window;
     out->is_limited = choice.retention.is_limited;
     if (choice.retention.snapshots.keeps_all) {
         out->kept = choice.header.snapshot_count;
@@ -307,8 +336,9 @@ status catalog_expiry_find(struct catalog_context *context, struct str warehouse
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&choice.refs), context->diag,
                        &cursor));
     TRY(each_row(&choice, cursor, look_at_ref, out));
-    TRY(keep_recent(&choice, rules));
+    TRY(keep_for_delta(&choice));
     TRY(keep_for_points(&choice));
+    TRY(keep_arrived_and_shown(&choice, rules->is_below_window, out));
     return take(&choice, max, out);
 }
 
@@ -372,5 +402,6 @@ status catalog_expiry_commit(struct catalog_context *context, struct str warehou
                     "The table's retention has changed since the snapshots were chosen");
     TRY(write_updates(context, expiry, &request.body));
     context->keep_expired_ms = keep_expired_ms;
+    context->is_below_window = expiry->is_below_window;
     return catalog_mutate(context, &request, out);
 }

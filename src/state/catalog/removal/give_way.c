@@ -6,16 +6,16 @@
  * time that nobody has chosen must not break them. If the new table is refused, the request's batch
  * is given up, and the dropped table stays.
  *
- * Y1  The time of a table that keeps its files ends. It can be registered again.
- * Y2  A purged table only steps aside: it lies in its locations as expired snapshots do. So its
+ * Y1  The time of a table that keeps its files ends, unless the history window keeps it.
+ * Y2  Any other table only steps aside: it lies in its locations as expired snapshots do. So its
  *     files stay for the rest of its time, and it can be restored when the place is free again.
  * Y3  In the same way it stops being a guest of the folders of its write.*.path.
- * Y4  A table that a point keeps steps aside too. After its undrop time it does so in any
- *     warehouse, because it would be gone without the point. But a new table's search for orphan
+ * Y4  A table that a point keeps steps aside too. After its undrop time a table does so in any
+ *     warehouse, because it would be gone without the point or the window. But a new table's search for orphan
  *     files would delete its files, so the point refuses a new table as it refuses a drop.
  */
 #include "state/catalog/claims/claims_internal.h"
-#include "state/catalog/history/history.h"
+#include "state/catalog/history/window.h"
 #include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/screen.h"
@@ -43,17 +43,23 @@ static status step_aside(struct catalog_context *context, uint32_t warehouse, ui
                         step_aside_at, NULL);
 }
 
+status give_way__step_aside(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    TRY(claims__each(context, warehouse, (struct claims_owner){.id = id}, leave_folder, NULL));
+    return step_aside(context, warehouse, id);
+}
+
 status give_way__replace(struct catalog_context *context, const struct catalog__place *place,
                          uint64_t id)
 {
     uint32_t warehouse = place->warehouse.id;
     bool is_kept = false;
-    TRY(undrop__put_if_kept(context, place, (struct catalog_drop_job){.object_id = id}, &is_kept));
+    TRY(undrop__put(context, place, (struct catalog_drop_job){.object_id = id},
+                    catalog_window_ms(&place->warehouse), &is_kept));
     if (!is_kept)
         return table__drop(context, place, id, false);
     TRY(hold__check(context, warehouse, id));
-    TRY(claims__each(context, warehouse, (struct claims_owner){.id = id}, leave_folder, NULL));
-    return step_aside(context, warehouse, id);
+    return give_way__step_aside(context, warehouse, id);
 }
 
 /* A purge leaves a Delta log where another table lies, and all files that a Hive table has in its
@@ -68,15 +74,19 @@ static status give_way(struct catalog_context *context, const struct catalog_war
     if (holding.standing != CATALOG_DROPPED)
         return OK;
     TRY(dropped__find(context, warehouse->id, id, &dropped));
-    if (!warehouse->undrop_gives_way && dropped.expires_ms != POINT_KEPT_UNTIL_MS)
+    uint64_t now_ms = (uint64_t)catalog_now_ms(context);
+    bool is_in_window = window_keeps_dropped_until(warehouse, dropped.dropped_ms) > now_ms;
+    bool is_in_undrop_time = dropped.expires_ms != POINT_KEPT_UNTIL_MS &&
+                             (!is_in_window || dropped.dropped_ms + warehouse->undrop_ms > now_ms);
+    if (!warehouse->undrop_gives_way && is_in_undrop_time)
         return OK;
     if (taker == CLAIMS_AS_NEW_TABLE && dropped.kind == CATALOG_OBJECT_TABLE)
         TRY(points_refuse_folder(context, (struct point_object){warehouse->id, id}));
     TRY(dropped__is_kept(context, &dropped, &is_kept));
-    is_kept |= dropped.purge || !warehouse->undrop_gives_way;
+    is_kept |= dropped.purge || (!warehouse->undrop_gives_way && !is_in_window);
     if (is_kept && (taker == CLAIMS_AS_HIVE || holding.has_delta_log))
         return OK;
-    if (is_kept) /* an older program could not bring it back */
+    if (is_kept || is_in_window) /* an older program could not bring it back */
         TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_1, context->diag,
                                     &may_step_aside));
     if (!may_step_aside)

@@ -18,7 +18,7 @@ static status keep_purged(struct catalog_context *context, uint32_t warehouse,
     TRY(claims__purged(context, warehouse, table, &owners, &count));
     for (size_t i = 0; i < count; i++) {
         if (owners[i].is_expired)
-            TRY(undrop__keep_files(context, warehouse, owners[i].id));
+            TRY(undrop__set_purge(context, warehouse, owners[i].id, false));
         else
             TRY(drop__keep_files(context, warehouse, owners[i].id));
     }

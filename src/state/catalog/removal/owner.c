@@ -3,7 +3,8 @@
  * owner.c - records whether this cluster owns a warehouse and so may delete files in it.
  *
  * Row O <location>: {"warehouse":id,"counter":n,"token":"..","previous":"..","takes-over":bool,
- * "doubt":"none"|"copy"|"other"|"missing","changed-ms":n}. Row C <wh> Z <id>: empty.
+ * "doubt":"none"|"copy"|"other"|"missing","changed-ms":n}. 
+ * Row C <wh> Z <id>: empty for an imported table, and "exported" for an exported one.
  */
 #include "state/catalog/removal/owner.h"
 
@@ -128,24 +129,71 @@ status owner_refuse(const struct catalog_warehouse *warehouse, enum owner_doubt 
                 what, STR_ARG(warehouse->name), owner_doubt_text(doubt), STR_ARG(warehouse->name));
 }
 
-/* --- imported tables --- */
+/* --- tables that another catalog may use --- */
+
+enum mark { MARK_NONE, MARK_IMPORTED, MARK_EXPORTED };
+
+static status mark_of(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                      enum mark *out)
+{
+    struct key key = key_object(warehouse, KEY_IMPORTED, table);
+    struct str value = STR("");
+    bool found = false;
+    TRY(kv_get(context->view, key_str(&key), context->diag, &value, &found));
+    *out = !found ? MARK_NONE : value.size == 0 ? MARK_IMPORTED : MARK_EXPORTED;
+    return OK;
+}
 
 status owner_is_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                          bool *out)
 {
+    enum mark mark = MARK_NONE;
+    TRY(mark_of(context, warehouse, table, &mark));
+    *out = mark == MARK_IMPORTED;
+    return OK;
+}
+
+status owner_is_exported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                         bool *out)
+{
+    enum mark mark = MARK_NONE;
+    TRY(mark_of(context, warehouse, table, &mark));
+    *out = mark == MARK_EXPORTED;
+    return OK;
+}
+
+status owner_set_exported(struct catalog_context *context, uint32_t warehouse, uint64_t table)
+{
     struct key key = key_object(warehouse, KEY_IMPORTED, table);
-    struct str value;
-    return kv_get(context->view, key_str(&key), context->diag, &value, out);
+    enum mark mark = MARK_NONE;
+    TRY(mark_of(context, warehouse, table, &mark));
+    if (mark != MARK_NONE)
+        return OK;
+    TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_5_1,
+                             "an export that protects the files of its tables", context->diag));
+    return kv_put(context->batch, key_str(&key), STR("exported"), context->diag);
+}
+
+status owner_hand_on(struct catalog_context *context, uint32_t warehouse, uint64_t from,
+                     uint64_t to)
+{
+    enum mark mark = MARK_NONE;
+    TRY(mark_of(context, warehouse, from, &mark));
+    if (mark == MARK_NONE)
+        return OK;
+    TRY(owner_set_imported(context, warehouse, from, false));
+    return mark == MARK_IMPORTED ? owner_set_imported(context, warehouse, to, true)
+                                 : owner_set_exported(context, warehouse, to);
 }
 
 status owner_set_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                           bool is_imported)
 {
     struct key key = key_object(warehouse, KEY_IMPORTED, table);
-    bool was_imported = false;
-    TRY(owner_is_imported(context, warehouse, table, &was_imported));
+    enum mark mark = MARK_NONE;
+    TRY(mark_of(context, warehouse, table, &mark));
     if (!is_imported)
-        return was_imported ? kv_delete(context->batch, key_str(&key), context->diag) : OK;
+        return mark != MARK_NONE ? kv_delete(context->batch, key_str(&key), context->diag) : OK;
     TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_4_1,
                              "an import that protects the files of another catalog",
                              context->diag));
@@ -166,5 +214,20 @@ status owner_check(struct catalog_context *context, const struct catalog_warehou
     return FAIL(context->diag, NOT_OWNER,
                 "%s is refused, since the table was imported, and its old catalog may still use "
                 "its files. When that has ended, run `tarn warehouse take-over %.*s`",
+                what, STR_ARG(warehouse->name));
+}
+
+status owner_check_deletion(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, uint64_t table,
+                            const char *what)
+{
+    bool is_exported = false;
+    TRY(owner_check(context, warehouse, table, what));
+    TRY(owner_is_exported(context, warehouse->id, table, &is_exported));
+    if (!is_exported)
+        return OK;
+    return FAIL(context->diag, NOT_OWNER,
+                "%s is refused, since the table was exported, and another catalog may use its "
+                "files. If none does, run `tarn warehouse take-over %.*s`",
                 what, STR_ARG(warehouse->name));
 }

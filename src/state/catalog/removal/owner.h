@@ -54,14 +54,25 @@ status owner_doubt_of(struct catalog_context *context, const struct catalog_ware
 status owner_refuse(const struct catalog_warehouse *warehouse, enum owner_doubt doubt,
                     const char *what, struct diag *diag);
 
-/* --- imported tables --- */
+/* --- tables that another catalog may use --- */
 
-/* Notes that another catalog may still use the table, or that it does not. */
+/* Notes that the table came from a catalog that may still use it, or ends either mark. */
 status owner_set_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                           bool is_imported);
 status owner_is_imported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                          bool *out);
+/* Notes that the table was handed to another catalog. An imported table stays imported. */
+status owner_set_exported(struct catalog_context *context, uint32_t warehouse, uint64_t table);
+status owner_is_exported(struct catalog_context *context, uint32_t warehouse, uint64_t table,
+                         bool *out);
+/* Gives the mark of a table to the one that replaces it. */
+status owner_hand_on(struct catalog_context *context, uint32_t warehouse, uint64_t from,
+                     uint64_t to);
 
 /* NOT_OWNER: the state has a doubt about the warehouse, or the table is imported. */
 status owner_check(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                    uint64_t table, const char *what);
+/* The same for work that leads to a deletion, which an exported table refuses too. */
+status owner_check_deletion(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, uint64_t table,
+                            const char *what);

@@ -7,12 +7,14 @@
  * evaluated, never by the clock of a node. In a warehouse that the cluster does not own, the time
  * never ends: a restored backup may have a drop that was undone later.
  */
+#include "base/timefmt.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/claims/claims.h"
 #include "state/catalog/events/events.h"
-#include "state/catalog/history/points.h"
+#include "state/catalog/history/window.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/removal/dropped_rows.h"
+#include "state/catalog/removal/left_files.h"
 #include "state/catalog/removal/owner.h"
 
 static status read_list(struct catalog_context *context, struct kv_cursor *cursor,
@@ -57,6 +59,61 @@ status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_
     return OK;
 }
 
+/* --- the history window (U5) --- */
+
+/* Until when the window keeps the object; 0: it does not. */
+static uint64_t window_end(const struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse,
+                           const struct catalog_dropped *dropped)
+{
+    uint64_t until_ms = window_keeps_dropped_until(warehouse, dropped->dropped_ms);
+    return dropped->is_snapshots || context->is_below_window ||
+                   until_ms <= (uint64_t)catalog_now_ms(context)
+               ? 0
+               : until_ms;
+}
+
+static status refuse(const struct catalog_dropped *dropped, uint64_t until_ms, struct diag *diag)
+{
+    char time[TIMEFMT_SIZE];
+    timefmt_iso_ms(until_ms, time);
+    return FAIL(diag, PROTECTED,
+                "The history window keeps the dropped %s %.*s until %s. Wait until then, or give "
+                "it up with --below-window (in the API: below-window=true)",
+                catalog_kind_of(dropped->kind)->name, STR_ARG(str_cut(dropped->ident.name, 120)),
+                time);
+}
+
+static status refuse_any(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                         struct kv_cursor *cursor)
+{
+    for (;;) {
+        struct catalog_dropped dropped = {.warehouse = warehouse->id};
+        struct str key, value;
+        bool found = false;
+        TRY(kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            return OK;
+        TRY(dropped__read(context, value, &dropped));
+        uint64_t until_ms = window_end(context, warehouse, &dropped);
+        if (until_ms != 0)
+            return refuse(&dropped, until_ms, context->diag);
+    }
+}
+
+status undrop__refuse_window(struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse)
+{
+    struct key prefix = key_in(warehouse->id, KEY_DROPPED);
+    struct kv_cursor *cursor = NULL;
+    if (context->is_below_window || !history_is_kept(warehouse))
+        return OK;
+    TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
+    status result = refuse_any(context, warehouse, cursor);
+    kv_close(cursor);
+    return result;
+}
+
 /* --- one dropped object --- */
 
 status catalog_undrop(struct catalog_context *context, struct str warehouse, uint64_t id,
@@ -71,7 +128,8 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
                               context->diag, &found));
     TRY(dropped__find(context, found.id, id, &dropped));
     TRY(owner_doubt_of(context, &found, &doubt));
-    bool is_kept = doubt != OWNER_SURE || dropped.expires_ms > (uint64_t)catalog_now_ms(context);
+    bool is_kept = doubt != OWNER_SURE || dropped.expires_ms > (uint64_t)catalog_now_ms(context) ||
+                   window_end(context, &found, &dropped) != 0;
     if (!is_kept)
         TRY(dropped__is_kept(context, &dropped, &is_kept));
     if (!is_kept)
@@ -87,8 +145,10 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         return FAIL(context->diag, INVALID, "A table or view needs a namespace");
     TRY(catalog__place_find(context, &found, &wanted, &place));
     TRY(catalog__name_must_be_free(context, &place, kind));
-    if (kind == CATALOG_OBJECT_TABLE && !dropped.is_hive)
+    if (kind == CATALOG_OBJECT_TABLE && !dropped.is_hive) {
         TRY(claims__return(context, &found, id));
+        TRY(left_files__forget(context, found.id, id));
+    }
     TRY(dropped.is_hive ? hive__restore(context, &place, id)
                         : catalog__name_put(context, &place, kind, id));
     TRY(dropped__forget(context, &dropped));
@@ -97,9 +157,13 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
     return OK;
 }
 
-static status end(struct catalog_context *context, const struct catalog_dropped *dropped)
+static status end(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                  const struct catalog_dropped *dropped)
 {
+    uint64_t until_ms = window_end(context, warehouse, dropped);
     bool is_kept = false;
+    if (until_ms != 0)
+        return dropped__keep_until(context, dropped, until_ms);
     TRY(dropped__is_kept(context, dropped, &is_kept));
     if (is_kept)
         return dropped__keep_until(context, dropped, POINT_KEPT_UNTIL_MS);
@@ -121,7 +185,13 @@ status catalog_dropped_expire(struct catalog_context *context, struct str wareho
     TRY(dropped__find(context, found.id, id, &dropped));
     TRY(points_refuse(context, (struct point_object){found.id, id},
                       STR("Cannot end the undrop time")));
-    return end(context, &dropped);
+    uint64_t until_ms = window_end(context, &found, &dropped);
+    /* Whoever ends a purge early wants its files gone, and must not believe that they are. */
+    if (until_ms != 0 && dropped.purge)
+        return refuse(&dropped, until_ms, context->diag);
+    if (until_ms != 0 && !dropped.is_hive)
+        TRY(give_way__step_aside(context, found.id, id));
+    return end(context, &found, &dropped);
 }
 
 status undrop__give_way(struct catalog_context *context, const struct catalog_warehouse *warehouse,
@@ -140,7 +210,7 @@ status undrop__give_way(struct catalog_context *context, const struct catalog_wa
         return OK;
     *ret_has_ended = true;
     TRY(dropped__find(context, warehouse->id, id, &dropped));
-    return end(context, &dropped);
+    return end(context, warehouse, &dropped);
 }
 
 /* --- objects whose time is over --- */
@@ -186,13 +256,13 @@ status catalog_dropped_due(struct kv_reader *view, struct arena *arena, uint64_t
     return OK;
 }
 
-static status end_those(struct catalog_context *context, uint32_t warehouse, const uint64_t *ids,
-                        size_t count)
+static status end_those(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        const uint64_t *ids, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct catalog_dropped dropped;
-        TRY(dropped__find(context, warehouse, ids[i], &dropped));
-        TRY(end(context, &dropped));
+        TRY(dropped__find(context, warehouse->id, ids[i], &dropped));
+        TRY(end(context, warehouse, &dropped));
     }
     return OK;
 }
@@ -210,7 +280,7 @@ status catalog_dropped_make_jobs(struct catalog_context *context, size_t max, si
     for (size_t i = 0; i < all_count && done < max; i++) {
         size_t count = 0;
         TRY(due_in(context, &all[i], (uint64_t)catalog_now_ms(context), max - done, ids, &count));
-        TRY(end_those(context, all[i].id, ids, count));
+        TRY(end_those(context, &all[i], ids, count));
         done += count;
         ASSERT(done <= max);
     }

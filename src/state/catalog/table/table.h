@@ -77,6 +77,9 @@ struct table_header {
     int64_t held_until_ms; /* a move is about to switch, so commits wait */
     struct str moved_from; /* the folder into which a writer of the source would still write */
     int64_t moved_ms;      /* of its first own commit since then; 0: there was none */
+    /* When it was registered, and with how many snapshots; 0: it has no history from elsewhere. */
+    int64_t arrived_ms;
+    uint64_t arrived_count;
     /* Only in a header of the past: the snapshots that the table has removed since. */
     uint64_t removed_later;
 
@@ -122,6 +125,14 @@ struct table_snapshot_index {
     struct str user, restored_by, client; /* as in struct catalog_committers */
 };
 
+/* Of table_removal.c. */
+struct table_removal {
+    struct buf asked;       /* of int64_t, sorted: the snapshots that the request wants to remove */
+    bool spares;            /* Some of them stay for the history window. */
+    uint64_t spared_from;   /* the ordinal of the first of these */
+    uint64_t keep_files_ms; /* until the catalog deletes the files of the others; 0: it does not */
+};
+
 struct table_properties;
 struct table_delta;
 
@@ -158,6 +169,7 @@ struct table_edit {
     struct pack_cache last_pack;
     uint64_t *removed; /* the ordinals of the snapshots that it has removed */
     size_t removed_count, removed_capacity;
+    struct table_removal removal;
     uint64_t log_cut;          /* log entries below this ordinal go */
     uint64_t expired_id;       /* the object that gets the rows of removed snapshots; 0: none */
     struct table_delta *delta; /* NULL: the table has no Delta log */
@@ -281,6 +293,11 @@ status table__update_set_default_order(struct table_edit *edit, const struct jso
 status table__update_add_snapshot(struct table_edit *edit, const struct json *update);
 /* Whether the table has this snapshot, with all members equal. */
 status table__snapshot_is_there(struct table_edit *edit, const struct json *snapshot, bool *out);
+/* Call it with all updates of a request before the first one is applied. COMMIT_FAILED: tarn's own
+ * expiry would remove a snapshot that the history window keeps. */
+status table__removal_begin(struct table_edit *edit, const struct json *updates);
+/* Whether these updates ask to remove the snapshot. */
+bool table__removal_has(const struct table_edit *edit, int64_t id);
 status table__update_remove_snapshots(struct table_edit *edit, const struct json *update);
 status table__update_set_ref(struct table_edit *edit, const struct json *update);
 status table__update_remove_ref(struct table_edit *edit, const struct json *update);
@@ -368,7 +385,7 @@ status table__delete_removed(struct table_edit *edit);
 status table__delete_expired(struct table_edit *edit, const struct key *key);
 /* Keeps a row of a removed snapshot, since the purge of its files needs it. */
 status table__keep_expired_row(struct table_edit *edit, const struct key *row, struct str value);
-/* Makes an object of the kept rows, which is purged after context->keep_expired_ms. Call it after
+/* Makes an object of the kept rows, which is purged after removal.keep_files_ms. Call it after
  * all updates. */
 status table__put_expired(struct table_edit *edit);
 

@@ -11,7 +11,8 @@
  * B4  A snapshot that a branch or tag still names cannot be removed (409). Java removes the branch
  *     or tag, too. So it loses a branch that was created while an expiry was planned.
  * B5  A client's own metadata file is the version's file. With a Delta log it only enters the
- *     metadata log: the Delta commit needs an outbox row, and may add updates of its own.
+ *     metadata log: the Delta commit needs an outbox row, and may add updates of its own. The same
+ *     holds if the file lacks snapshots that the history window keeps.
  */
 #include "state/catalog/claims/claims.h"
 #include "state/catalog/history/history_internal.h"
@@ -361,8 +362,7 @@ status table__build_version(struct table_edit *edit, struct catalog_response *re
         TRY(cut_metadata_log(edit, &files, &file_count));
         TRY(append_metadata_log(edit, edit->base.metadata_location));
     }
-    /* Without a Delta log, the client's own file becomes the version's metadata file (B5). */
-    if (edit->client_file.size > 0 && edit->delta == NULL) {
+    if (edit->client_file.size > 0 && edit->delta == NULL && !edit->removal.spares) { /* B5 */
         edit->now.version = edit->base.version + 1;
         edit->now.metadata_location = edit->client_file;
         return table__header_put(edit);

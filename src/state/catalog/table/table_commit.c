@@ -81,10 +81,12 @@ static status check_owner(const struct table_edit *edit)
 {
     struct catalog_context *context = edit->context;
     bool follows = context->delta != NULL && context->delta->is_follower;
+    if (context->keep_expired_ms != 0 && !follows)
+        return owner_check_deletion(context, &edit->place->warehouse, edit->id, "Maintenance");
     if (edit->base.delta_mode == DELTA_CLOSED || edit->base.delta_mode == DELTA_BY_CATALOG)
         return owner_check(context, &edit->place->warehouse, edit->id,
                            "A commit to a table with a Delta log");
-    if (!follows && (context->is_maintenance || context->keep_expired_ms != 0))
+    if (!follows && context->is_maintenance)
         return owner_check(context, &edit->place->warehouse, edit->id, "Maintenance");
     return OK;
 }

@@ -28,7 +28,7 @@ status table__delete_expired(struct table_edit *edit, const struct key *key)
     struct str row;
     bool found = false;
     TRY(table__get(edit, key, &row, &found));
-    if (found && edit->context->keep_expired_ms != 0)
+    if (found && edit->removal.keep_files_ms != 0)
         TRY(table__keep_expired_row(edit, key, row));
     return found ? table__delete(edit, key) : OK;
 }
@@ -49,5 +49,5 @@ status table__put_expired(struct table_edit *edit)
     TRY(kv_put(context->batch, key_str(&key), row, context->diag));
     TRY(deletion_cause_put(context, edit->place->warehouse.id, edit->expired_id, DELETION_EXPIRY,
                            &edit->place->ident));
-    return undrop__put_expired(context, edit->place, edit->expired_id, context->keep_expired_ms);
+    return undrop__put_expired(context, edit->place, edit->expired_id, edit->removal.keep_files_ms);
 }

@@ -49,6 +49,8 @@ static const struct field items[] = {
     FIELD(struct table_header, "held-until-ms", FIELD_I64, held_until_ms, 0),
     FIELD(struct table_header, "moved-from", FIELD_TEXT, moved_from, 0),
     FIELD(struct table_header, "moved-ms", FIELD_I64, moved_ms, 0),
+    FIELD(struct table_header, "arrived-ms", FIELD_I64, arrived_ms, 0),
+    FIELD(struct table_header, "arrived-count", FIELD_U64, arrived_count, 0),
     FIELD(struct table_header, "removed-later", FIELD_U64, removed_later, 0),
     FIELD(struct table_header, "extra", FIELD_JSON, extra, 0),
 };

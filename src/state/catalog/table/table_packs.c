@@ -155,7 +155,7 @@ static status remove_packed(struct table_edit *edit, struct arena *scratch, cons
         go.rows[slot] = stay->rows[slot];
         stay->rows[slot] = STR("");
     }
-    if (edit->context->keep_expired_ms != 0) {
+    if (edit->removal.keep_files_ms != 0) {
         TRY(pack_encode(scratch, &go, diag, &value));
         TRY(table__keep_expired_row(edit, key, value));
     }

@@ -12,11 +12,13 @@
  *     exist, no sequence number is above the table's, the logs are in order of time.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/hive/hive.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/policy.h"
 #include "state/catalog/removal/screen.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/protection.h"
+#include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
 
@@ -678,6 +680,21 @@ static status take_over(struct table_edit *edit, uint64_t old_id)
     return maintenance__copy(edit->context, warehouse, old_id, edit->id);
 }
 
+/* Its snapshots stay until somebody chooses a retention (removal/expire.c). The writers of a
+ * followed table decide that themselves, and an adoption has made the first snapshot just now. */
+static status note_arrival(struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+    bool is_known = false;
+    TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_5_1, context->diag, &is_known));
+    if (!is_known || edit->now.snapshot_count == 0 || table__is_followed(&edit->now) ||
+        (context->hive != NULL && context->hive->kind == CATALOG_HIVE_ADOPTION))
+        return OK;
+    edit->now.arrived_ms = i64_max(catalog_now_ms(context), edit->now.last_log_ms);
+    edit->now.arrived_count = edit->now.snapshot_count;
+    return OK;
+}
+
 status table__register(struct catalog_context *context, const struct catalog__place *place,
                        struct str metadata_location, struct str metadata_file, uint64_t old_id,
                        struct catalog_response *out, uint64_t *out_id)
@@ -703,6 +720,7 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     TRY(read_document(&reg));
     TRY(table__pack_history(edit));
     edit->is_registered = true;
+    TRY(note_arrival(edit));
     TRY(table__header_put(edit));
     TRY(screen__inherit(context, place->warehouse.id, id, edit->now.uuid));
     if (old_id != 0)

@@ -11,6 +11,7 @@ struct action {
     const char *name;
     table_update_fn apply;
     bool is_definition; /* reads all schemas, specs or orders */
+    bool is_cleanup;    /* removes what the request's expired snapshots have used */
 };
 static const struct action actions[] = {
     {"add-snapshot", table__update_add_snapshot},
@@ -19,10 +20,10 @@ static const struct action actions[] = {
     {"remove-snapshots", table__update_remove_snapshots},
     {"add-schema", table__update_add_schema, .is_definition = true},
     {"set-current-schema", table__update_set_current_schema, .is_definition = true},
-    {"remove-schemas", table__update_remove_schemas},
+    {"remove-schemas", table__update_remove_schemas, .is_cleanup = true},
     {"add-spec", table__update_add_spec, .is_definition = true},
     {"set-default-spec", table__update_set_default_spec, .is_definition = true},
-    {"remove-partition-specs", table__update_remove_specs},
+    {"remove-partition-specs", table__update_remove_specs, .is_cleanup = true},
     {"add-sort-order", table__update_add_order, .is_definition = true},
     {"set-default-sort-order", table__update_set_default_order, .is_definition = true},
     {"set-properties", table__update_set_properties},
@@ -35,7 +36,7 @@ static const struct action actions[] = {
     {"set-partition-statistics", table__update_set_partition_statistics},
     {"remove-partition-statistics", table__update_remove_partition_statistics},
     {"add-encryption-key", table__update_add_key},
-    {"remove-encryption-key", table__update_remove_key},
+    {"remove-encryption-key", table__update_remove_key, .is_cleanup = true},
 };
 
 status table__will_compare(struct table_edit *edit, uint64_t pairs)
@@ -67,7 +68,7 @@ static status apply_one(struct table_edit *edit, const struct json *update)
                         "A commit has more than %d updates of schemas, partition specs and sort "
                         "orders",
                         CATALOG_DEFINITION_UPDATES_MAX);
-        return actions[i].apply(edit, update);
+        return actions[i].is_cleanup && edit->removal.spares ? OK : actions[i].apply(edit, update);
     }
     if (str_eq_nocase(name, STR("add-view-version")) ||
         str_eq_nocase(name, STR("set-current-view-version")))
@@ -82,6 +83,7 @@ status table__updates_apply(struct table_edit *edit, const struct json *updates)
         return FAIL(edit->context->diag, INVALID, "updates must be an array");
     struct json_iter iter = json_iter(updates);
     const struct json *update;
+    TRY(table__removal_begin(edit, updates));
     while (json_next(&iter, NULL, &update))
         TRY(apply_one(edit, update));
     return OK;

@@ -163,21 +163,28 @@ static status delete_row(struct table_edit *edit, const struct key *key)
     return table__delete(edit, key);
 }
 
+/* The statistics of a snapshot that the request removes go with it, or stay with it. */
+static status remove_file(struct table_edit *edit, const struct json *update, const char *action,
+                          enum key_part part)
+{
+    struct table_snapshot_index index;
+    bool is_removed = false;
+    int64_t id = 0;
+    TRY(json_need_i64(update, "snapshot-id", action, edit->context->diag, &id));
+    if (table__removal_has(edit, id))
+        TRY(table__index_get(edit, id, &index, &is_removed));
+    struct key key = table__key_i64(edit, part, id);
+    return is_removed ? OK : delete_row(edit, &key);
+}
+
 status table__update_remove_statistics(struct table_edit *edit, const struct json *update)
 {
-    int64_t id = 0;
-    TRY(json_need_i64(update, "snapshot-id", "remove-statistics", edit->context->diag, &id));
-    struct key key = table__key_i64(edit, PART_STATISTICS, id);
-    return delete_row(edit, &key);
+    return remove_file(edit, update, "remove-statistics", PART_STATISTICS);
 }
 
 status table__update_remove_partition_statistics(struct table_edit *edit, const struct json *update)
 {
-    int64_t id = 0;
-    TRY(json_need_i64(update, "snapshot-id", "remove-partition-statistics", edit->context->diag,
-                      &id));
-    struct key key = table__key_i64(edit, PART_PARTITION_STATISTICS, id);
-    return delete_row(edit, &key);
+    return remove_file(edit, update, "remove-partition-statistics", PART_PARTITION_STATISTICS);
 }
 
 status table__update_add_key(struct table_edit *edit, const struct json *update)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * table_update_snapshot.c - add-snapshot and remove-snapshots.
+ * table_update_snapshot.c - add-snapshot.
  *
  * The snapshot row has what the client sent, with unknown members. Only what readers do not expect
  * is changed: nulls, a parent of -1, numbers in the summary, and a summary without an operation.
@@ -8,8 +8,6 @@
  * race and must retry. An engine that gets a 400 fails its job and deletes its files.
  */
 #include "base/property.h"
-#include "state/catalog/history/history_internal.h"
-#include "state/catalog/maintenance/retention.h"
 #include "state/catalog/removal/screen.h"
 #include "state/catalog/table/append_race.h"
 #include "state/catalog/table/table.h"
@@ -360,76 +358,4 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     TRY(choose_delete_checks(edit, snapshot.parent, &added));
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
-}
-
-/* --- remove-snapshots --- */
-
-static status remove_snapshot(struct table_edit *edit, int64_t id)
-{
-    struct table_snapshot_index index;
-    bool found = false;
-    TRY(table__index_get(edit, id, &index, &found));
-    if (!found)
-        return OK;
-    TRY(points__check_removal(edit, id));
-    struct key index_row = table__key_i64(edit, PART_SNAPSHOT_ID, id);
-    struct key statistics = table__key_i64(edit, PART_STATISTICS, id);
-    struct key by_partition = table__key_i64(edit, PART_PARTITION_STATISTICS, id);
-    if (!ARENA_GROW(edit->context->arena, edit->removed, edit->removed_count,
-                    edit->removed_capacity))
-        return FAIL(edit->context->diag, NOMEM, "could not remove snapshots: out of memory budget");
-    TRY(outbox__row_delete(edit->context, &index_row, 0));
-    TRY(table__delete_expired(edit, &statistics));
-    TRY(table__delete_expired(edit, &by_partition));
-    if (edit->has_added && edit->added_id == id)
-        edit->has_added = false;
-    edit->log_cut = u64_max(edit->log_cut, index.log_end);
-    ASSERT(edit->now.snapshot_count > 0); /* T4: its index row was there */
-    edit->now.snapshot_count--;
-    edit->removed[edit->removed_count++] = index.ordinal;
-    edit->changed = true;
-    return OK;
-}
-
-/* An engine deletes the files of the snapshots that it removes, and knows nothing of policies.
- * tarn's own expiry has asked the retention already. */
-static status check_policy(struct table_edit *edit, size_t first)
-{
-    struct catalog_context *context = edit->context;
-    struct retention retention;
-    int64_t newest_ms = 0;
-    if (context->keep_expired_ms != 0 || edit->base.snapshot_count == 0 ||
-        first == edit->removed_count)
-        return OK;
-    TRY(retention_of(context, edit->place->warehouse.id, edit->id, edit->place->namespace_id,
-                     &retention));
-    for (size_t i = first; i < edit->removed_count && retention.snapshots.age_ms != 0; i++) {
-        const struct json *snapshot = NULL;
-        struct str row;
-        bool found = false;
-        TRY(table__history_get(edit, PART_SNAPSHOT, edit->removed[i], &row, &found));
-        if (found)
-            TRY(table__fragment(context, row, &snapshot));
-        int64_t ms = json_i64_or(snapshot, "timestamp-ms", 0);
-        newest_ms = i64_max(newest_ms, ms);
-    }
-    return retention_check_removal(&retention, (uint64_t)newest_ms, edit->now.snapshot_count,
-                                   context->diag);
-}
-
-status table__update_remove_snapshots(struct table_edit *edit, const struct json *update)
-{
-    struct diag *diag = edit->context->diag;
-    const struct json *ids = NULL;
-    TRY(json_need_array(update, "snapshot-ids", "remove-snapshots", diag, &ids));
-    struct json_iter iter = json_iter(ids);
-    const struct json *value;
-    size_t first = edit->removed_count;
-    while (json_next(&iter, NULL, &value)) {
-        int64_t id = 0;
-        if (!json_as_i64(value, &id))
-            return FAIL(diag, INVALID, "remove-snapshots: snapshot-ids must be integers");
-        TRY(remove_snapshot(edit, id));
-    }
-    return check_policy(edit, first);
 }

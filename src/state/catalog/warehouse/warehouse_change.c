@@ -191,6 +191,7 @@ status catalog_warehouse_drop(struct catalog_context *context, struct str name, 
                     "Warehouse %.*s has points. Drop them first with `tarn point drop`",
                     STR_ARG(name));
     TRY(must_hold_nothing(context, &warehouse, force));
+    TRY(undrop__refuse_window(context, &warehouse));
     struct key row = key_warehouse(name);
     struct key mark = gone_key(warehouse.id);
     TRY(kv_delete(context->batch, key_str(&row), context->diag));
@@ -212,6 +213,7 @@ status catalog_warehouse_clear(struct catalog_context *context,
         TRY(has_points(context, warehouse->id, &is_used));
     if (is_used || warehouse->is_protected)
         return OK;
+    TRY(undrop__refuse_window(context, warehouse));
     TRY(catalog_dropped_list(context->view, context->arena, warehouse->id, 0, AT_ONCE,
                              context->diag, &dropped, &count));
     for (size_t i = 0; i < count; i++)
