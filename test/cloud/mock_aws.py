@@ -249,8 +249,8 @@ class Aws(Cloud):
     def _s3(self, request: Request) -> Answer:
         return self.buckets.answer(request, self.signer(request, "s3"))
 
-    def get(self, config: dict[str, str], name: str) -> int:
+    def get(self, config: dict[str, str], name: str, method: str = "GET") -> int:
         grant = self.grants[config["s3.access-key-id"]]
         assert (grant.secret, grant.token) == (config["s3.secret-access-key"],
                                                config["s3.session-token"])
-        return 200 if self._allows(grant, "GetObject", name) else 403
+        return 200 if self._allows(grant, buckets.ACTIONS[method], name) else 403

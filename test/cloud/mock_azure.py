@@ -239,7 +239,7 @@ class Azure(Cloud):
         self.objects[name] = Stored(content, {"x-ms-blob-type": "BlockBlob"})
         return 201, "", {}
 
-    def get(self, config: dict[str, str], name: str) -> int:
+    def get(self, config: dict[str, str], name: str, method: str = "GET") -> int:
         signed = config[f"adls.sas-token.{ACCOUNT}.dfs.core.windows.net"]
         return self.store.ask(
-            Request("GET", f"/{ACCOUNT}/{name}?{signed}", email.message.Message(), b""))[0]
+            Request(method, f"/{ACCOUNT}/{name}?{signed}", email.message.Message(), b""))[0]

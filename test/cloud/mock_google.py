@@ -225,8 +225,9 @@ class Google(Cloud):
         return 200, {"accessToken": self.bearer(TARGET, " ".join(asked["scope"]), ends=ends),
                      "expireTime": iso(ends)}, {}
 
-    @staticmethod
-    def _allows(grant: Grant, action: str, name: str) -> bool:
+    def _allows(self, grant: Grant, action: str, name: str) -> bool:
+        if action == "PutObject" and name in self.objects:  # Replacing needs both permissions.
+            action = "DeleteObject"
         return bool(re.search("cloud-platform|devstorage.(read_write|full)", grant.scope)) and (
             grant.limit is None or boundary_allows(grant.limit, action, name))
 
@@ -235,8 +236,8 @@ class Google(Cloud):
             raise buckets.refusal(401, "AuthenticationRequired", "Authentication required.")
         return self.buckets.answer(request, grant)
 
-    def get(self, config: dict[str, str], name: str) -> int:
+    def get(self, config: dict[str, str], name: str, method: str = "GET") -> int:
         grant = self.grants[config["gcs.oauth2.token"]]
         assert int(config["gcs.oauth2.token-expires-at"]) / 1000 <= grant.ends + 2, (
             "the client is told a later end than the token has")
-        return 200 if self._allows(grant, "GetObject", name) else 403
+        return 200 if self._allows(grant, buckets.ACTIONS[method], name) else 403

@@ -240,7 +240,7 @@ class Cloud:
     def location(self, path: str, bucket: str = "lake") -> str:
         raise NotImplementedError
 
-    def get(self, config: dict[str, str], name: str) -> int:
+    def get(self, config: dict[str, str], name: str, method: str = "GET") -> int:
         """The status with which the store answers a client that has these vended credentials."""
         raise NotImplementedError
 

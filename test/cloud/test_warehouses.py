@@ -260,6 +260,33 @@ def test_clients_get_one_table(kind: type[Cloud]) -> None:
                 expect_no_secret(cloud, json.dumps(config), "a signature")
 
 
+@in_each_cloud
+def test_clients_delete_only_where_that_is_allowed(kind: type[Cloud]) -> None:
+    with kind() as cloud, Deployment(cloud, cloud.source().variables, "--cloud.identity-for",
+                                     cloud.location("v"), has_lake=False) as tarn:
+        tarn.warehouse("v", cloud.location("v"), cloud.VENDING)
+        file = tarn.table("t", "v")
+        config = tarn.vended("t", "v")
+        assert (cloud.get(config, file), cloud.get(config, file, "DELETE")) == (200, 403)
+        if kind is Google:
+            folder = file.split("/metadata/")[0]
+            hint, commit = (f"{folder}/_delta_log/{name}" for name in ("_last_checkpoint", "0.json"))
+            assert cloud.get(config, commit, "PUT") == 200
+            cloud.objects[hint] = cloud.objects[commit] = cloud.objects[file]
+            assert [cloud.get(config, name, "PUT") for name in (hint, commit)] == [200, 403]
+            run = f"{folder}/data/trino-tmp-files/run"
+            assert cloud.get(config, run, "DELETE") == 403
+            tarn.call("POST", "/v1/v/namespaces/ns/tables/t", {"requirements": [], "updates": [
+                {"action": "add-sort-order", "sort-order": {"order-id": 1, "fields": [{
+                    "source-id": 1, "transform": "identity", "direction": "asc",
+                    "null-order": "nulls-first"}]}},
+                {"action": "set-default-sort-order", "sort-order-id": -1}]})
+            config = tarn.vended("t", "v")
+            assert [cloud.get(config, name, "DELETE") for name in (run, file)] == [200, 403]
+        tarn.tarn("warehouse", "update", "v", "--engines-delete", "on")
+        assert cloud.get(tarn.vended("t", "v"), file, "DELETE") // 100 == 2
+
+
 def event_of(tarn: Deployment, user: str) -> Any:
     return soon(lambda: [each for each in tarn.events("access.credentials")
                          if each["user"].endswith(user)], f"the event about {user}")[-1]

@@ -40,6 +40,7 @@ from pyiceberg.types import DateType, LongType, NestedField  # noqa: E402
 from s3_servers import KEYS, ROLE, Warehouses, call, moto, moto_program, versitygw  # noqa: E402
 
 ROWS = pa.table({"id": pa.array([1, 2, 3], pa.int64())})
+NO_KEYS = {"s3.delete-enabled": "false"}  # the settings that every client gets
 
 # Each thread of PyIceberg 0.12 takes the signer away from their common S3 client for a moment when
 # it begins, and requests of other threads then go out without a signature.
@@ -75,10 +76,32 @@ def test_vended(world):
     tag = headers["etag"]
     assert call(world.table("sts"), headers={**asks, "If-None-Match": tag})[0] == 304
     code, plain, bare = call(world.table("sts"))
-    assert code == 200 and "storage-credentials" not in bare and bare["config"] == {}
+    assert code == 200 and "storage-credentials" not in bare and bare["config"] == NO_KEYS
     assert plain["etag"] != tag
     assert call(world.table("sts"), headers={**asks, "If-None-Match": plain["etag"]})[0] == 200
     assert call(world.table("sts", "none") + "/credentials")[0] == 404
+
+
+def test_clients_are_told_not_to_delete(world):
+    """With each table, whatever keys they use. No ETag outlives a change of the setting."""
+    world.warehouse("told", credentials="sts", **{"role-arn": ROLE, "sts-endpoint": world.store,
+                                                  "remote-signing": True})
+    world.catalog("told", "vended-credentials").create_namespace("ns")
+    tables = f"{world.uri}/v1/told/namespaces/ns/tables"
+    for way in "none", "vended-credentials", "remote-signing":
+        asks, tag = {"X-Iceberg-Access-Delegation": way}, "none"
+        for number, deletes in enumerate((False, True, False)):
+            assert call(f"{world.uri}/management/v1/warehouse/told", "POST",
+                        {"engines-delete": deletes})[2]["engines-delete"] == deletes
+            body = {"name": f"{way}{number}", "schema": {"type": "struct", "fields": []}}
+            answers = [call(tables, "POST", body | {"stage-create": staged}, asks)
+                       for staged in (True, False)]
+            answers.append(call(f"{tables}/{way}0", headers=asks | {"If-None-Match": tag}))
+            for code, _, answer in answers:
+                assert code == 200, (way, number, code, answer)
+                assert answer["config"].get("s3.delete-enabled") == (None if deletes else "false")
+            tag = answers[-1][1]["etag"]
+            assert call(f"{tables}/{way}0", headers=asks | {"If-None-Match": tag})[0] == 304
 
 
 def test_validated(world):
@@ -136,11 +159,11 @@ def test_shared(world):
     # test/hive/test_places.py has the rule for tables with exactly the same folder.
     inside = {"name": "x", "schema": schema, "location": home + "/data"}
     code, _, answer = call(url, "POST", inside, asks)
-    assert code == 200 and answer["config"] == {}, answer
-    assert call(f"{url}/t", headers=asks)[2]["config"] == {}
+    assert code == 200 and answer["config"] == NO_KEYS, answer
+    assert call(f"{url}/t", headers=asks)[2]["config"] == NO_KEYS
     # What already lies together gets none either when it is forbidden again.
     assert not call(storage, "POST", {"shared-locations": False})[2]["shared-locations"]
-    assert call(f"{url}/t", headers=asks)[2]["config"] == {}
+    assert call(f"{url}/t", headers=asks)[2]["config"] == NO_KEYS
     assert call(f"{url}/x", "DELETE")[0] == 204
     assert call(f"{url}/t", headers=asks)[2]["config"]["s3.session-token"]
 
@@ -313,7 +336,7 @@ def test_none(world):
     catalog.create_table("ns.t", schema=ROWS.schema)
     asks = {"X-Iceberg-Access-Delegation": "vended-credentials,remote-signing"}
     _, _, loaded = call(world.table("none"), headers=asks)
-    assert loaded["config"] == {} and "storage-credentials" not in loaded
+    assert loaded["config"] == NO_KEYS and "storage-credentials" not in loaded
     _, _, answer = call(world.table("none") + "/credentials")
     assert answer == {"storage-credentials": []}
     sign = {"method": "GET", "region": "us-east-1", "headers": {},
@@ -391,7 +414,7 @@ def test_sas(world):
     profile = {"account-key": key, "credentials": "sas", "endpoint": "http://127.0.0.1:9/acct",
                "allow-private-endpoint": True}
     url = f"{world.uri}/management/v1/warehouse"
-    for name, permissions in (("sas", "racwdl"), ("sas-read", "rl")):
+    for name, permissions in (("sas", "racwl"), ("sas-read", "rl")):
         root = f"abfss://lake@acct.dfs.core.windows.net/{name}"
         code, _, made = call(url, "POST", {"name": name, "location": root, "storage": {
             **profile, "read-only": name == "sas-read"}})
@@ -437,7 +460,8 @@ def main():
         runs = [(test, world) for test in (test_vended, test_validated, test_staged, test_shared,
                                            test_static, test_cooling, test_cooling_goes_on,
                                            test_cooling_versions, test_own_keys, test_none,
-                                           test_sas, test_signed, test_requester_pays)]
+                                           test_sas, test_signed, test_requester_pays,
+                                           test_clients_are_told_not_to_delete)]
         if strict is None:
             report.skip("versitygw-signed", "there is no versitygw")
         else:

@@ -220,3 +220,11 @@ def _shared():
 def shared():
     """The lake of all tests that need none of their own."""
     return runner.of_suite(_shared)
+
+
+@functools.cache
+def without_window():
+    """A warehouse beside the shared one, in which expiries and purges need not wait."""
+    lake = shared().new_warehouse("brief", "--history-seconds", "0")
+    lake.catalog.create_namespace("ns")
+    return lake

@@ -7,7 +7,8 @@ import time
 
 import files
 import pyarrow as pa
-from both import SHARED, UNITY, actions, ids, rows, shared, start, write_at, write_log
+from both import (SHARED, UNITY, actions, ids, rows, shared, start, without_window, write_at,
+                  write_log)
 from lake import refused
 from pyiceberg.transforms import BucketTransform
 from waiting import until
@@ -188,7 +189,7 @@ def test_an_external_table_is_followed():
 
 
 def test_maintenance_keeps_what_delta_needs():
-    lake = shared()
+    lake = without_window()
     lake.create("kept", SHARED)
     folder = lake.folder("kept")
     for each in range(3):

@@ -320,7 +320,8 @@ def test_lost_manifests_and_lists_are_repaired():
     assert table.refresh().current_snapshot().summary["total-records"] == "3"
     table.append(rows(6))
     assert ids(lake.sql("FROM lake.ns.listless")) == [2, 3, 4, 6]
-    lake.task("expire-snapshots", "listless", **{"older-than-ms": 2**50, "keep": 1})
+    lake.task("expire-snapshots", "listless",
+              **{"older-than-ms": 2**50, "keep": 1, "below-window": True})
     lake.tarn("table", "verify", "ns.listless", "--all")
     files.remove(files.path(table.refresh().current_snapshot().manifest_list))
     with refused("no snapshot of the branch main has a manifest list"):

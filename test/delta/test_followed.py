@@ -9,7 +9,8 @@ import deltalake
 import files
 import pyarrow as pa
 import pyarrow.parquet as pq
-from both import SHARED, actions, delta_at, ids, query, rows, shared, start, write_at, write_log
+from both import (SHARED, actions, delta_at, ids, query, rows, shared, start, without_window,
+                  write_at, write_log)
 from lake import refused
 from pyiceberg.types import StringType
 from waiting import until
@@ -91,7 +92,7 @@ def test_more_tables_than_one_round_looks_at():
 
 
 def test_it_is_read_only_and_loses_no_file():
-    lake = shared()
+    lake = without_window()
     folder = imported(lake, "borrowed", rows(1), rows(2))
     delta_at(folder).delete("id = 1")
     lake.until_followed("borrowed", 2)
@@ -113,7 +114,7 @@ def test_it_is_read_only_and_loses_no_file():
           "the manifest lists of the expired snapshots are deleted")
     assert ids(lake.agree("borrowed")) == [2]
     lake.catalog.purge_table(("ns", "borrowed"))
-    until(lambda: not lake.admin.call("GET", "/management/v1/warehouse/lake/purges")["purges"],
+    until(lambda: not lake.admin.call("GET", "/management/v1/warehouse/brief/purges")["purges"],
           "the drop ends")
     assert before <= set(files.below(folder))
 

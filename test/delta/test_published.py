@@ -11,7 +11,7 @@ import polars
 import pyarrow as pa
 from checksum import lines
 from both import (ON, actions, delta_at, delta_duckdb, ids, keys_for, query, rows, shared, start,
-                  write_at)
+                  without_window, write_at)
 from lake import refused
 from pyiceberg.transforms import BucketTransform, IdentityTransform
 from pyiceberg.types import LongType, StringType
@@ -214,14 +214,14 @@ def test_a_damaged_log_is_reported_and_made_anew():
 
 
 def test_expired_snapshots_are_deleted_after_their_table_is_gone():
-    lake = shared()
+    lake = without_window()
 
     def waiting(name):
         return [each.split()[0] for each in lake.admin.tarn("undrop", "list").splitlines()
                 if f"ns.{name}" in each]
 
     def is_idle():
-        return not lake.admin.call("GET", "/management/v1/warehouse/lake/purges")["purges"]
+        return not lake.admin.call("GET", "/management/v1/warehouse/brief/purges")["purges"]
 
     for name, drop in (("purged", lake.catalog.purge_table), ("unpurged", lake.catalog.drop_table)):
         table = lake.create(name, {**ON, "delta.deletedFileRetentionDuration": "interval 0 days"})

@@ -145,6 +145,7 @@ def main():
         try:
             Warehouses(node.uri, store).warehouse(Stage.vended, **minio.profile(store))
             Warehouses(node.uri, strict).warehouse(Stage.signed, **{"remote-signing": True})
+            Stage(node.uri, store, folder).end_window(Stage.vended)
             for name in names:
                 run_engine(report, name, node.uri, store, folder)
             report.run("the totals of all summaries", lambda: check_totals(node.uri))

@@ -45,6 +45,11 @@ class Stage:
         self.uri, self.store, self.folder = uri, store, folder
         self._numbers = itertools.count(1)
 
+    def end_window(self, warehouse):
+        """Lets expiries and purges remove what a scenario has written a moment ago."""
+        subprocess.run([os.environ["TARN"], "warehouse", "update", warehouse, "--history-seconds",
+                        "0", "--uri", self.uri], check=True, stdout=subprocess.DEVNULL)
+
     def file(self, name):
         """A path for something temporary."""
         return os.path.join(self.folder, name)

@@ -10,6 +10,7 @@ import re
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Iterator
 from typing import Any
 
 import proxy
@@ -26,6 +27,7 @@ READS, CREATES, ALL = {"GET"}, {"GET", "PUT"}, {"GET", "PUT", "DELETE"}
 # The strongest come first and last: keys that a node keeps must not reach the next caller.
 MAY = {"write": ALL, "read": READS, "describe": set(), "append": CREATES, "alter": set(),
        "maintain": ALL}
+AS_WORKER = {"X-Iceberg-Access-Delegation": "vended-credentials,tarn-worker"}
 
 
 def store_of(lab: Lab) -> str:
@@ -41,6 +43,14 @@ def warehouse(admin: Client, store: str, name: str = "cloud", **storage: Any) ->
             "allow-private-endpoint": True, **s3_servers.KEYS, **storage}})
     admin.namespace("ns", name)
     admin.table("ns.t", name)
+
+
+def each_setting(admin: Client) -> Iterator[dict[str, set[str]]]:
+    """What each privilege allows by default, when engines may delete, and when that has ended."""
+    for deletes in None, True, False:
+        if deletes is not None:
+            admin.ok("POST", MANAGE + "/warehouse/cloud", {"engines-delete": deletes})
+        yield MAY if deletes else {name: may - {"DELETE"} for name, may in MAY.items()}
 
 
 def keys_in(answer: Json) -> Json:
@@ -78,13 +88,21 @@ def test_vended_keys(lab: Lab) -> None:
         key = keys_in(answer).get("s3.access-key-id")
         return made[key] if key else set()
 
-    for name, client in users.items():
-        assert opened(client.ok("GET", TABLE, None, VENDED)) == MAY[name], name
-        if MAY[name]:
-            assert opened(client.ok("GET", TABLE + "/credentials")) == MAY[name], name
-            assert opened(client.ok("POST", TABLE + "/plan", {}, VENDED)) <= MAY[name], name
-        else:
-            client.lacks("read", "GET", TABLE + "/credentials")
+    for may in each_setting(admin):
+        for name, client in users.items():
+            for asks in VENDED, AS_WORKER:
+                assert opened(client.ok("GET", TABLE, None, asks)) == may[name], name
+            if may[name]:
+                assert opened(client.ok("GET", TABLE + "/credentials")) == may[name], name
+                assert opened(client.ok("POST", TABLE + "/plan", {}, VENDED)) <= may[name], name
+            else:
+                client.lacks("read", "GET", TABLE + "/credentials")
+    assert "engines-delete on in cloud" in json.dumps(admin.ok("GET", MANAGE + "/audit"))
+    worker, owner = admin.user("w", "maintain", on("server")), admin.user(
+        "o", "own", on("warehouse", "", "cloud"))
+    for path in TABLE, TABLE + "/credentials":
+        assert [opened(client.ok("GET", path, None, asks)) for client in (worker, admin, owner)
+                for asks in (AS_WORKER, VENDED)] == [ALL, CREATES, ALL, CREATES, CREATES, CREATES]
     loaded = users["write"].gets(200, "GET", TABLE, None, VENDED)
     admin.change(change("forbid", "write", "append", on("table", "ns.t", "cloud")))
     again = users["write"].gets(200, "GET", TABLE, None, VENDED | {"If-None-Match": loaded.etag})
@@ -148,6 +166,9 @@ def test_signatures(lab: Lab) -> None:
     requests = [("GET", "GET", inside + "/data/x", {}), ("GET", "HEAD", inside + "/data/x", {}),
                 ("PUT", "PUT", inside + "/data/x", {}),
                 ("PUT", "POST", inside + "/data/x?uploads", {}),
+                ("PUT", "DELETE", inside + "/data/x?uploadId=1", {}),
+                ("none", "DELETE", inside + "/data/x?uploadId=", {}),
+                ("none", "DELETE", inside + "/data/x?versionId=1", {}),
                 ("DELETE", "DELETE", inside + "/data/x", {}),
                 ("DELETE", "POST", f"{store}/lake?delete", {"body": several}),
                 ("none", "GET", other + "/data/x", {})]
@@ -156,10 +177,11 @@ def test_signatures(lab: Lab) -> None:
         return client.send("POST", TABLE + "/sign", {
             "method": method, "region": "us-east-1", "headers": {}, "uri": uri, **more}).status
 
-    for name, client in users.items():
-        for kind, method, uri, more in requests:
-            assert sign(client, method, uri, more) == (200 if kind in MAY[name] else 403), \
-                (name, method, uri)
+    for may in each_setting(admin):
+        for name, client in users.items():
+            for kind, method, uri, more in requests:
+                assert sign(client, method, uri, more) == (200 if kind in may[name] else 403), \
+                    (name, method, uri)
     admin.revoke("write", "write", on("table", "ns.t", "cloud"))
     assert sign(users["write"], *requests[0][1:]) == 404
 
@@ -210,6 +232,7 @@ def test_an_append_replaces_no_file(lab: Lab) -> None:
     assert send(eve, "PUT", body=b"second", without="if-none-match")[0] in (400, 403)
     assert send(eve, "GET") == (200, b"first")
     assert send(admin, "PUT", body=b"third")[0] == upload_in_parts(admin)[0] == 200
+    admin.ok("POST", MANAGE + "/warehouse/cloud", {"engines-delete": True})
     assert send(admin, "DELETE")[0] == 204 and upload_in_parts(eve)[0] == 200
 
     signing_catalog(lab, admin).create_table("ns.rows", ROWS.schema)

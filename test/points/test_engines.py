@@ -40,6 +40,14 @@ def spark_of(lake):
     return Spark(lake)
 
 
+def java_trust(folder, keytool="keytool"):
+    """The options with which Java trusts the cluster's authority."""
+    subprocess.run([keytool, "-importcert", "-noprompt", "-file", f"{secrets()}/ca.crt",
+                    "-keystore", f"{folder}/trust", "-storepass", "changeit"],
+                   check=True, capture_output=True)
+    return f"-Djavax.net.ssl.trustStore={folder}/trust -Djavax.net.ssl.trustStorePassword=changeit"
+
+
 @contextlib.contextmanager
 def trino_of(lake, catalogs):
     """Each catalog has the settings of `tarn connect`, and then the given ones."""
@@ -48,12 +56,8 @@ def trino_of(lake, catalogs):
     printed = dict(re.findall(r"(?m)^([\w.-]+)=(\S+)$", lake.tarn("connect", "trino")))
     store = {"s3.endpoint": minio.server().uri, "s3.path-style-access": "true"}
     with tempfile.TemporaryDirectory() as folder:
-        subprocess.run([f"{os.path.dirname(trino.JAVA)}/keytool", "-importcert", "-noprompt",
-                        "-file", f"{secrets()}/ca.crt", "-keystore", f"{folder}/trust",
-                        "-storepass", "changeit"], check=True, capture_output=True)
-        with mock.patch.dict(os.environ, TARN_TOKEN=lake.token, JAVA_TOOL_OPTIONS=(
-                f"-Djavax.net.ssl.trustStore={folder}/trust "
-                "-Djavax.net.ssl.trustStorePassword=changeit")):
+        trust = java_trust(folder, f"{os.path.dirname(trino.JAVA)}/keytool")
+        with mock.patch.dict(os.environ, TARN_TOKEN=lake.token, JAVA_TOOL_OPTIONS=trust):
             server = trino.Server(folder, {name: printed | store | own
                                            for name, own in catalogs.items()})
         with contextlib.closing(server):
@@ -89,7 +93,7 @@ def test_signatures_of_the_past_only_read():
     def sign(client, method):
         return client.send("POST", f"/v1/{client.warehouse}/namespaces/ns/tables/t/sign", {
             "method": method, "region": minio.REGION, "headers": {}, "uri": uri}).status_code
-    lake = fresh(**{"remote-signing": True})
+    lake = fresh("--engines-delete", "on", **{"remote-signing": True})
     uri = f"{minio.server().uri}/{lake.create('t', {}).location().removeprefix('s3://')}/data/file"
     lake.point("p")
     methods = "GET", "PUT", "DELETE"

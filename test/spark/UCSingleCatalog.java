@@ -78,6 +78,13 @@ public class UCSingleCatalog extends DeltaCatalog {
                 .storageLocation(properties.get("location"))));
             return null;
         }
+
+        @Override
+        public boolean dropTable(Identifier table) {
+            ask(() -> new TablesApi(client).deleteTable(
+                String.join(".", catalog, table.namespace()[0], table.name())));
+            return true;
+        }
     }
 
     @Override

@@ -83,7 +83,7 @@ def _started(lake):
 class Spark:
     """A session with what `tarn connect` prints. A table is
 
-    lake.ns.NAME   as Delta, by Unity Catalog's API
+    lake.ns.NAME   as Delta, by Unity Catalog's API; in another warehouse, its name comes first
     ice.ns.NAME    as Iceberg, by the REST API at `uri`
     hms.ns.NAME    as Iceberg, by the Metastore's API
     ns.NAME        any other kind of table, by the Metastore's API
@@ -91,8 +91,9 @@ class Spark:
 
     def __init__(self, lake, uri=None):
         self.session = runner.of_suite(lambda: _started(lake)).newSession()
-        for engine, catalog in (("spark-delta", "lake"), ("spark", "ice")):
-            for key, value in re.findall(r"^  --conf spark\.sql\.catalog\.lake(\S*?)=(\S+)",
+        for engine, printed, catalog in (("spark-delta", lake.warehouse, lake.warehouse),
+                                         ("spark", "lake", "ice")):
+            for key, value in re.findall(rf"^  --conf spark\.sql\.catalog\.{printed}(\S*?)=(\S+)",
                                          lake.tarn("connect", engine), re.M):
                 value = {".uri": uri or lake.uri, ".token": lake.token or value}.get(key, value)
                 self.session.conf.set(f"spark.sql.catalog.{catalog}{key}", value)

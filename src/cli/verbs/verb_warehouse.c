@@ -190,7 +190,7 @@ static status write_plain(struct cli *cli, struct json_writer *w, struct diag *d
 {
     static const char *const names[] = {"publish", "layout", "scan-planning", "hive-includes",
                                         "metadata-compression"};
-    static const char *const switches[] = {"shared-locations", "delta-log"};
+    static const char *const switches[] = {"shared-locations", "delta-log", "engines-delete"};
     for (size_t i = 0; i < COUNTOF(names); i++) {
         const char *value = args_get(cli->args, names[i]);
         if (value == NULL)

@@ -11,6 +11,8 @@
  *     Otherwise requests would go to the cloud, where a stranger may have a bucket of that name.
  * T5  A worker uses its own identity only where the operator has agreed. Elsewhere it has no
  *     credentials, which is enough for a bucket that is open to everybody.
+ * T6  A worker asks for keys that also delete, to take back the files of a failed attempt. A user
+ *     who is no worker gets the usual keys, and such files stay until orphans are removed.
  */
 #include "io/catalog/remote_table.h"
 
@@ -165,6 +167,16 @@ static status find_keys(const struct json *answer, struct str location,
     return OK;
 }
 
+static status get_with_keys(struct remote *remote, struct str path, struct arena *arena,
+                            struct diag *diag, struct remote_reply *out)
+{
+    const struct http_header wish = {STR("x-iceberg-access-delegation"),
+                                     STR("vended-credentials,tarn-worker")}; /* T6 */
+    const struct remote_request request = {
+        .method = "GET", .path = path, .headers = &wish, .header_count = 1};
+    return remote_send(remote, &request, arena, diag, out);
+}
+
 /* The store uses this to fetch new credentials before the old ones expire (T3). */
 struct newer_keys {
     struct key_source base;
@@ -180,7 +192,7 @@ static status renew_keys(struct key_source *self, struct arena *arena, struct di
 {
     struct newer_keys *keys = CONTAINER_OF(self, struct newer_keys, base);
     struct remote_reply reply;
-    TRY(remote_call(&keys->remote, "GET", keys->path, STR(""), arena, diag, &reply));
+    TRY(get_with_keys(&keys->remote, keys->path, arena, diag, &reply));
     if (reply.http != 200)
         return remote_refused(&reply, "GET", keys->path, diag);
     return find_keys(reply.json, keys->location, &keys->endpoint, arena, diag, out, out_until_ms);
@@ -260,17 +272,12 @@ static status find_root(struct remote *remote, struct arena *arena, struct diag 
 static status get_table(struct remote *remote, struct arena *arena, struct diag *diag,
                         const struct remote_table *table, struct remote_reply *out)
 {
-    const struct http_header wish = {STR("x-iceberg-access-delegation"), STR("vended-credentials")};
     struct str path = remote_object_path(remote, arena, &table->name, "tables");
-    const struct remote_request request = {
-        .method = "GET",
-        .path = arena_printf(arena, "%.*s%s", STR_ARG(path),
-                             table->loads_all             ? "?x-delta-log=true"
-                             : table->snapshot_id == NULL ? "?snapshots=refs"
-                                                          : ""),
-        .headers = &wish,
-        .header_count = 1};
-    TRY(remote_send(remote, &request, arena, diag, out));
+    const char *query = table->loads_all             ? "?x-delta-log=true"
+                        : table->snapshot_id == NULL ? "?snapshots=refs"
+                                                     : "";
+    TRY(get_with_keys(remote, arena_printf(arena, "%.*s%s", STR_ARG(path), query), arena, diag,
+                      out));
     return out->http == 200 ? OK : remote_refused(out, "GET", path, diag);
 }
 

@@ -18,6 +18,8 @@
  * A6  tarn does not know a bucket's default key, so the policy allows any key, but only when S3
  *     calls KMS. S3 does that only for objects that the other statements allow. A condition on the
  *     encryption context would add nothing, and STS has little room for a policy.
+ * A7  Google replaces an object only for a caller that may delete it. Delta's writers replace the
+ *     hint `_last_checkpoint`, which no reader needs, so a second rule opens that one name.
  */
 #include "state/access/policy.h"
 
@@ -164,6 +166,17 @@ static void append_name(struct buf *buf, const struct access_scope *scope)
     buf_str(buf, STR("\"}"));
 }
 
+/* With Iceberg's layout for object stores, a hash is between `data` and Trino's folder. */
+static void append_scratch(struct buf *buf, const struct access_scope *scope)
+{
+    buf_str(buf, STR(",{\"Effect\":\"Allow\",\"Action\":\"s3:DeleteObject\",\"Resource\":"));
+    append_bucket_arn(buf, scope);
+    buf_byte(buf, '/');
+    append_literal(buf, scope->prefix);
+    buf_printf(buf, "/%s/*\"}",
+               scope->scratch == ACCESS_SCRATCH_SORT ? "data*/trino-tmp-files" : "_delta_log");
+}
+
 static void append_bucket(struct buf *buf, const struct access_scope *scope)
 {
     buf_str(buf, STR("{\"Effect\":\"Allow\",\"Action\":\"s3:ListBucket\",\"Resource\":"));
@@ -194,6 +207,8 @@ static void append_key(struct buf *buf, const struct access_scope *scope)
 static void append_folder(struct buf *buf, const struct access_scope *scope, bool with_name)
 {
     append_objects(buf, scope);
+    if (scope->scratch != ACCESS_SCRATCH_NONE)
+        append_scratch(buf, scope);
     if (with_name)
         append_name(buf, scope);
     buf_byte(buf, ',');
@@ -222,13 +237,17 @@ static void write_statements(struct buf *buf, struct arena *arena, const struct 
     buf_str(buf, STR("]}"));
 }
 
-/* Most buckets have no KMS key, so the statement for it must not push anything else out. */
+/* Most buckets have no KMS key, and most writes no scratch files. So the statements for these must
+ * not push anything else out. */
 static void write_fitting(struct buf *buf, struct arena *arena, const struct access_scope *scope,
                           bool with_name)
 {
     struct access_scope shorter = *scope;
-    shorter.allows_bucket_key = false;
     write_statements(buf, arena, scope, with_name);
+    shorter.scratch = ACCESS_SCRATCH_NONE;
+    if (buf->failed == STATUS_TOO_LARGE && scope->scratch != ACCESS_SCRATCH_NONE)
+        write_statements(buf, arena, &shorter, with_name);
+    shorter.allows_bucket_key = false;
     if (buf->failed == STATUS_TOO_LARGE && scope->allows_bucket_key)
         write_statements(buf, arena, &shorter, with_name);
 }
@@ -275,6 +294,24 @@ static void append_cel(struct buf *buf, struct str text)
     }
 }
 
+/* Writes a rule up to the end of the folder's name in its condition. */
+static void begin_rule(struct buf *buf, const struct access_scope *scope, const char *role)
+{
+    buf_printf(buf,
+               "{\"availableResource\":\"//storage.googleapis.com/projects/_/buckets/%.*s\","
+               "\"availablePermissions\":[\"inRole:roles/storage.%s\"],\"availabilityCondition\":"
+               "{\"expression\":\"resource.name.startsWith('projects/_/buckets/%.*s/objects/",
+               STR_ARG(scope->bucket), role, STR_ARG(scope->bucket));
+    append_cel(buf, scope->prefix);
+}
+
+static void append_deleting(struct buf *buf, const struct access_scope *scope, const char *names)
+{
+    buf_byte(buf, ',');
+    begin_rule(buf, scope, "objectUser");
+    buf_printf(buf, "/%s')\"}}", names);
+}
+
 status access_boundary_write(const struct access_scope *scope, struct arena *arena,
                              struct diag *diag, struct str *out)
 {
@@ -283,21 +320,22 @@ status access_boundary_write(const struct access_scope *scope, struct arena *are
                                         [ACCESS_WRITE] = "objectUser",
                                         [ACCESS_APPEND] =
                                             "objectViewer\",\"inRole:roles/storage.objectCreator"};
-    const char *role = roles[scope->privilege];
     if (!is_bucket(scope->bucket) || !is_prefix(scope->prefix))
         return FAIL(diag, DENIED, "no credentials can be bound to this table's location");
     buf_init(&buf, arena, BOUNDARY_MAX);
-    buf_printf(&buf,
-               "{\"accessBoundary\":{\"accessBoundaryRules\":[{\"availableResource\":"
-               "\"//storage.googleapis.com/projects/_/buckets/%.*s\",\"availablePermissions\":"
-               "[\"inRole:roles/storage.%s\"],\"availabilityCondition\":{\"expression\":"
-               "\"resource.name.startsWith('projects/_/buckets/%.*s/objects/",
-               STR_ARG(scope->bucket), role, STR_ARG(scope->bucket));
-    append_cel(&buf, scope->prefix);
+    buf_str(&buf, STR("{\"accessBoundary\":{\"accessBoundaryRules\":["));
+    begin_rule(&buf, scope, roles[scope->privilege]);
     buf_str(&buf, STR("/') || api.getAttribute('storage.googleapis.com/objectListPrefix', '')"
                       ".startsWith('"));
     append_cel(&buf, scope->prefix);
-    buf_str(&buf, STR("/')\"}}]}}"));
+    buf_str(&buf, STR("/')\"}}"));
+    if (scope->privilege == ACCESS_APPEND) /* A7 */
+        append_deleting(&buf, scope, "_delta_log/_last_checkpoint");
+    if (scope->scratch != ACCESS_SCRATCH_NONE)
+        append_deleting(&buf, scope,
+                        scope->scratch == ACCESS_SCRATCH_SORT ? "data/trino-tmp-files/"
+                                                              : "_delta_log/");
+    buf_str(&buf, STR("]}}"));
     TRY(buf_finish(&buf, "an access boundary", diag));
     *out = buf_view(&buf);
     return OK;

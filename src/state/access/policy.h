@@ -11,9 +11,17 @@
 
 enum access_privilege {
     ACCESS_READ,
-    ACCESS_WRITE,  /* and read */
-    ACCESS_APPEND, /* as ACCESS_WRITE, but it deletes no file */
+    ACCESS_WRITE,  /* and read and delete: for workers, and where engines may delete */
+    ACCESS_APPEND, /* as ACCESS_WRITE, but it deletes no file: for all other writers */
     ACCESS_LIST    /* only on S3: names and sizes, but no content; the prefix may be empty */
+};
+
+/* Files that ACCESS_APPEND deletes nevertheless. None has a table's rows, and their writer fails
+ * if it cannot delete them. */
+enum access_scratch {
+    ACCESS_SCRATCH_NONE,
+    ACCESS_SCRATCH_DELTA_LOG, /* the expired part of the log, which Delta's writers remove */
+    ACCESS_SCRATCH_SORT       /* the sorted runs that Trino merges into a data file */
 };
 
 struct access_scope {
@@ -28,6 +36,7 @@ struct access_scope {
     /* Only on Amazon's S3, as other servers refuse the condition: without `kms_key`, S3 may use
      * whichever key an object or the bucket has. */
     bool allows_bucket_key;
+    enum access_scratch scratch;
 };
 
 enum { ACCESS_POLICY_MAX = 2048 /* STS's limit, in characters */ };

@@ -197,6 +197,7 @@ struct catalog_response {
     struct str object_uuid;    /* of a TABLE body */
     bool has_no_news;          /* EVENTS: no event after the token yet, so a reader may wait */
     struct str table_location; /* of a TABLE body, TABLE_CREDENTIALS and TABLE_SIGN */
+    bool is_sorted;            /* with table_location: the table has a sort order */
     /*
      * Members of a LoadTableResult that replace its empty "config", as
      * `"config":{..},"storage-credentials":[..]`. The caller sets them before it opens the stream.

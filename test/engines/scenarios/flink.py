@@ -26,7 +26,9 @@ def configure(conf, temporary):
         text.write("execution: {target: local, runtime-mode: batch}\n"
                    f"io: {{tmp: {{dirs: {temporary}}}}}\n"
                    "parallelism: {default: 1}\n"
-                   "taskmanager: {memory: {network: {min: 16m, max: 16m}}}\n")
+                   "rest: {bind-address: 127.0.0.1}\n"
+                   "jobmanager: {bind-host: 127.0.0.1}\n"
+                   "taskmanager: {bind-host: 127.0.0.1, memory: {network: {min: 16m, max: 16m}}}\n")
 
 
 def java(*words):

@@ -227,7 +227,7 @@ class Engine:
         assert done[0][0] >= 5 and done[0][1] == 1, done
         left = self.sql(f"CALL lake.system.expire_snapshots(table => '{name}', "
                         "older_than => now(), retain_last => 1)")
-        assert left[0][0] >= 5, f"deleted data files: {left}"
+        assert left[0][0] >= 5, f"unneeded data files: {left}"
         assert len(self.sql(f"SELECT * FROM {name}.snapshots")) == 1
         self.agree(name, [(i, "NO", i) for i in range(1, 6)])
 
@@ -384,7 +384,7 @@ class Engine:
         assert self.lake.rows(name, self.lake.signed) == [(1,), (3,)]
 
     def step_drop_and_purge(self):
-        """Without PURGE the files stay, with it they go."""
+        """Spark's own deletions are skipped, and the drop succeeds."""
         name = self.orders("dropped")
         self.sql(f"DROP TABLE {name} PURGE")
         assert not self.lake.pyiceberg().table_exists(name)

@@ -59,8 +59,11 @@ class Engine(spark_cluster.Engine):
         # In a folder of its own, because the other node owns the warehouse of the same name.
         Warehouses(self.node.uri, lake.store).warehouse(
             Stage.vended, "lake/removals", **minio.profile(lake.store))
+        lake = Stage(self.node.uri, lake.store, lake.folder)
+        for warehouse in Stage.vended, "local":
+            lake.end_window(warehouse)
         # The start of the executors takes most of a search's time.
-        super().__init__(Stage(self.node.uri, lake.store, lake.folder), has_executors=runner.LONG)
+        super().__init__(lake, has_executors=runner.LONG)
         until(lambda: json.loads(self.routed.tarn("job", "workers", "-o", "json")))
 
     def close(self) -> None:

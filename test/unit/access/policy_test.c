@@ -419,6 +419,47 @@ static void the_buckets_key_takes_no_room_from_a_location(void **state)
     }
 }
 
+static void only_scratch_files_may_be_deleted(void **state)
+{
+    static const struct {
+        const char *name;
+        enum access_scratch needs; /* NONE: nothing opens it */
+    } files[] = {{"/data/a.parquet"},
+                 {"/data/x=trino-tmp-files/a.parquet"},
+                 {"/metadata/a.avro"},
+                 {"2/data/trino-tmp-files/run"},
+                 {"/_delta_log/0.json", ACCESS_SCRATCH_DELTA_LOG},
+                 {"/data/trino-tmp-files/run", ACCESS_SCRATCH_SORT},
+                 {"/data/0110/1001/trino-tmp-files/run", ACCESS_SCRATCH_SORT}};
+    struct fixture *f = *state;
+    struct access_scope scope = {.prefix = STR("t"), .privilege = ACCESS_APPEND};
+    for (; scope.scratch <= ACCESS_SCRATCH_SORT; scope.scratch++) {
+        struct str policy;
+        assert_true(is_ok(write_for_amazon(f, scope, &policy)));
+        for (size_t i = 0; i < COUNTOF(files); i++)
+            assert_int_equal(
+                allows(f, policy, "s3:DeleteObject", object(f, STR("t"), files[i].name), STR("")),
+                scope.scratch != ACCESS_SCRATCH_NONE && scope.scratch == files[i].needs);
+    }
+}
+
+static void scratch_files_take_no_room_from_a_location(void **state)
+{
+    struct fixture *f = *state;
+    char name[512];
+    memset(name, 'a', sizeof(name));
+    for (size_t size = 1; size <= sizeof(name); size++) {
+        struct access_scope scope = {
+            .prefix = {name, size}, .privilege = ACCESS_APPEND, .is_no_file = true};
+        struct str plain, policy;
+        assert_true(is_ok(write_for_amazon(f, scope, &plain)));
+        scope.scratch = ACCESS_SCRATCH_SORT;
+        assert_true(is_ok(write_for_amazon(f, scope, &policy)));
+        assert_true(has(policy, "trino-tmp-files") || (size > 250 && str_eq(policy, plain)));
+        assert_int_equal(has(policy, ONLY_THROUGH_S3), has(plain, ONLY_THROUGH_S3));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -435,6 +476,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(keys_for_a_copy_only_read_its_source, setup, teardown),
         cmocka_unit_test_setup_teardown(s3_may_use_the_buckets_key, setup, teardown),
         cmocka_unit_test_setup_teardown(the_buckets_key_takes_no_room_from_a_location, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(only_scratch_files_may_be_deleted, setup, teardown),
+        cmocka_unit_test_setup_teardown(scratch_files_take_no_room_from_a_location, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(session_names, setup, teardown),
     };

@@ -78,6 +78,7 @@ static void what_tables_need(void **state)
     assert_true(signs(f, "PUT", "lake/db/tbl/1?partNumber=1&uploadId=a%2Fb"));
     assert_true(signs(f, "POST", "lake/db/tbl/1?uploadId=ab"));
     assert_true(signs(f, "DELETE", "lake/db/tbl/1?uploadId=ab"));
+    assert_false(signs(f, "DELETE", "lake/db/tbl/1?uploadId="));
     assert_true(signs(f, "GET", "lake?list-type=2&prefix=db%2Ftbl%2F"));
     assert_true(signs(f, "GET", "lake/?list-type=2&prefix=db/tbl/data&delimiter=%2F&max-keys=1"));
     assert_true(signs(f, "GET", "lake?location"));

@@ -263,6 +263,7 @@ void page_warehouse(struct visit *visit)
                                               {"Publishing of metadata", "publish", AS_TEXT},
                                               {"Scan planning", "scan-planning", AS_TEXT},
                                               {"Layout", "layout", AS_TEXT},
+                                              {"Engines delete files", "engines-delete", AS_TEXT},
                                               {"Protected", "protected", AS_TEXT},
                                               {NULL}};
     struct str name = visit->query.warehouse;

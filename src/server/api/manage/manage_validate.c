@@ -150,7 +150,8 @@ static void run_object_checks(struct probe *probe)
 
 /* --- what clients get --- */
 
-/* Opens the store as a client would, with credentials for the probe's folder only. */
+/* Opens the store with credentials for the probe's folder only. They are those of a worker, which
+ * allow the most. */
 static status open_as_client(struct probe *probe, struct diag *diag, struct object_store **out)
 {
     struct env *env = probe->call->api->env;

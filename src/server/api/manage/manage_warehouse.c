@@ -5,7 +5,7 @@
  * A body has any of: name (create), location, publish ("sync", "async"), storage (members of a
  * storage profile, secrets among them), delete-profile ({"type":"hard"} or {"type":"soft",
  * "expiration-seconds":N}), protected, layout ("unique", "plain"), shared-locations,
- * history-seconds.
+ * history-seconds, engines-delete.
  *
  * W1  A warehouse on the servers' disks must be below the warehouse root: clients that may make
  *     warehouses must not reach other files of the servers.
@@ -57,6 +57,7 @@ static void write_members(struct json_writer *w, const struct catalog_warehouse 
     jw_put_nonempty(w, "hive-includes", warehouse->hive_includes);
     jw_put_bool(w, "shared-locations", warehouse->shares_locations);
     jw_put_u64(w, "history-seconds", warehouse->history_ms / 1000);
+    jw_put_bool(w, "engines-delete", warehouse->engines_delete);
 }
 
 static void write_warehouse(struct json_writer *w, const struct catalog_warehouse *warehouse)
@@ -226,6 +227,8 @@ static status read_common(struct manage_call *call)
                      &found));
     TRY(json_opt_bool(call->body, "protected", "a warehouse", &call->diag, &wanted->is_protected,
                       &wanted->has_protected));
+    TRY(json_opt_bool(call->body, "engines-delete", "a warehouse", &call->diag,
+                      &wanted->engines_delete, &wanted->has_engines_delete));
     TRY(read_publish(call));
     TRY(read_scan_planning(call));
     TRY(read_metadata_compression(call));
@@ -307,6 +310,10 @@ status manage__warehouse_change(struct manage_call *call, struct catalog_context
     struct catalog_warehouse now;
     struct json_writer w;
     TRY(catalog_warehouse_change(context, &call->wanted, &now));
+    if (call->wanted.has_engines_delete) /* for the audit record */
+        TRY(TEXT_PRINTF(context->arena, call->access->detail, context->diag,
+                        "%.*s: engines-delete %s in %.*s", STR_ARG(call->exchange->path),
+                        now.engines_delete ? "on" : "off", STR_ARG(now.name)));
     json_writer_init(&w, &call->answer);
     write_warehouse(&w, &now);
     return OK;

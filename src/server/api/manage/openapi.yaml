@@ -3733,6 +3733,7 @@ components:
         hive-includes: {"type": "string", "description": "Further warehouses whose tables this warehouse's Hive clients see, separated by commas."}
         shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
         delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        engines-delete: {"type": "boolean", "description": "True lets the credentials and signatures of writers delete files, which tarn cannot bring back. The default is false."}
         protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
         history-seconds: {"type": "integer", "format": "int64", "description": "The warehouse can be read and restored this far back. The default is 5 days, and 0 turns the history off."}
     WarehouseList:
@@ -3759,6 +3760,7 @@ components:
         hive-includes: {"type": "string", "description": "Further warehouses whose tables this warehouse's Hive clients see, separated by commas."}
         shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
         delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        engines-delete: {"type": "boolean", "description": "True lets the credentials and signatures of writers delete files, which tarn cannot bring back. The default is false."}
         protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
         history-seconds: {"type": "integer", "format": "int64", "description": "The warehouse can be read and restored this far back. The default is 5 days, and 0 turns the history off."}
     WarehouseSettings:
@@ -3776,6 +3778,7 @@ components:
         hive-includes: {"type": "string", "description": "Further warehouses whose tables this warehouse's Hive clients see, separated by commas."}
         shared-locations: {"type": "boolean", "description": "True allows the folders of tables to overlap."}
         delta-log: {"type": "boolean", "description": "True gives new tables a Delta log."}
+        engines-delete: {"type": "boolean", "description": "True lets the credentials and signatures of writers delete files, which tarn cannot bring back. The default is false."}
         protected: {"type": "boolean", "description": "True refuses a drop of the warehouse."}
         history-seconds: {"type": "integer", "format": "int64", "description": "The warehouse can be read and restored this far back. The default is 5 days, and 0 turns the history off."}
     Webhook:

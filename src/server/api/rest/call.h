@@ -205,12 +205,14 @@ status call__sign(struct api_call *call);
 /* credentials.c: adds credentials, or settings for signed requests, to the answer. */
 status call__grant(struct api_call *call);
 
-enum { DELEGATE_VENDED = 1, DELEGATE_SIGNING = 2 };
+enum { DELEGATE_VENDED = 1, DELEGATE_SIGNING = 2, DELEGATE_TO_WORKER = 4 };
 struct table_place {
     struct catalog_warehouse warehouse;
     struct str location; /* canonical, inside the warehouse */
     bool is_shared;      /* files of other tables may be there: clients get no keys for it */
     bool is_no_file;     /* as in struct access_scope */
+    enum access_scratch scratch;
+    bool may_delete;     /* the caller gets to delete files there, if it may write the table */
     struct storage_profile profile; /* with its secrets */
 };
 /* credentials.c: checks response.table_location against the warehouse as it is now, and reads the

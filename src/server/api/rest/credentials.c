@@ -16,6 +16,9 @@
  * K5  Credentials allow no more than the caller's privileges on the table. Static keys open the
  *     whole warehouse, so they need privileges on all of it.
  * K6  At an earlier moment, credentials are only for a folder that is still the table's own today.
+ * K7  Credentials do not delete, unless the warehouse lets engines delete. A worker takes back the
+ *     files of its failed attempts, so it may ask for more. That needs `work` on the server, which
+ *     is trusted to name a table's orphans anyway. No engine asks so, whoever its user is.
  */
 #include "base/condition.h"
 #include "base/hex.h"
@@ -42,6 +45,8 @@ unsigned call__delegation_parse(struct str header)
             modes |= DELEGATE_VENDED;
         if (str_eq_nocase(part, STR("remote-signing")))
             modes |= DELEGATE_SIGNING;
+        if (str_is(part, "tarn-worker"))
+            modes |= DELEGATE_TO_WORKER;
     }
     return modes;
 }
@@ -108,6 +113,23 @@ static status check_sharing(struct api_call *call, struct kv_snapshot *snapshot,
     return OK;
 }
 
+/* K7 */
+static status check_deleting(struct api_call *call, struct kv_snapshot *snapshot,
+                             struct table_place *place)
+{
+    struct access_held held = {PRIVILEGE_WORK};
+    struct access_context access;
+    place->may_delete = place->warehouse.engines_delete;
+    if (place->may_delete || (call->delegation & DELEGATE_TO_WORKER) == 0)
+        return OK;
+    TRY(checking_begin(&call->api->checking, call->exchange, snapshot, RULE_TABLE_CREDENTIALS,
+                       &call->diag, &access));
+    if (access.is_enforced)
+        TRY(access_held(&access, ACCESS_THE_SERVER, &held));
+    place->may_delete = (held.privileges & PRIVILEGE_WORK) != 0;
+    return OK;
+}
+
 status call__open_table_place(struct api_call *call, struct table_place *out)
 {
     struct arena *arena = call->exchange->arena;
@@ -127,6 +149,8 @@ status call__open_table_place(struct api_call *call, struct table_place *out)
                                       .guard = call->request.guard};
     if (is_ok(result))
         result = check_sharing(call, snapshot, &context, &place);
+    if (is_ok(result))
+        result = check_deleting(call, snapshot, &place);
     /* The profile's texts may be rows of the snapshot. */
     if (is_ok(result))
         result =
@@ -136,6 +160,8 @@ status call__open_table_place(struct api_call *call, struct table_place *out)
     kv_snapshot_close(own);
     TRY(result);
     place.is_shared |= str_eq(place.location, place.warehouse.location);
+    if (call->response.is_sorted || call->staged.is_set) /* staged.c does not know the order */
+        place.scratch = ACCESS_SCRATCH_SORT;
     if (place.warehouse.role != ROLE_WRITABLE) { /* A replica's worker gets its keys elsewhere. */
         place.profile.read_only = true;
         call->access.on_table &= privileges_included(PRIVILEGE_READ);
@@ -174,8 +200,10 @@ static struct str endpoint_of(struct api_call *call, const struct table_place *p
     return buf.failed == STATUS_OK ? buf_view(&buf) : STR("");
 }
 
-static void write_address(struct json_writer *w, const struct storage_profile *profile)
+/* These settings replace those that the catalog gives to every client (table_load.c). */
+static void write_s3_settings(struct json_writer *w, const struct table_place *place)
 {
+    const struct storage_profile *profile = &place->profile;
     struct str region = profile->region.size > 0 ? profile->region : STR("us-east-1");
     jw_put_nonempty(w, "client.region", region);
     jw_put_nonempty(w, "s3.region", region);
@@ -184,12 +212,14 @@ static void write_address(struct json_writer *w, const struct storage_profile *p
         jw_put_nonempty(w, "s3.path-style-access", STR("true"));
     if (profile->requester_pays) /* for tarn's workers: Iceberg's libraries have no such property */
         jw_put_nonempty(w, "s3.requester-pays", STR("true"));
+    if (!place->may_delete)
+        jw_put_nonempty(w, "s3.delete-enabled", STR("false"));
 }
 
 static void write_s3(struct json_writer *w, const struct table_place *place,
                      const struct vend_credentials *keys, struct str expires, struct str endpoint)
 {
-    write_address(w, &place->profile);
+    write_s3_settings(w, place);
     jw_put_nonempty(w, "s3.access-key-id", keys->access_key_id);
     jw_put_nonempty(w, "s3.secret-access-key", keys->secret_access_key);
     jw_put_nonempty(w, "s3.session-token", keys->session_token);
@@ -267,7 +297,7 @@ static void write_signing(struct json_writer *w, struct api_call *call,
 {
     struct str endpoint = endpoint_of(call, place, "sign");
     jw_put_object(w, "config");
-    write_address(w, &place->profile);
+    write_s3_settings(w, place);
     jw_put_nonempty(w, "s3.remote-signing-enabled", STR("true"));
     jw_put_nonempty(w, "s3.signer", STR("S3V4RestSigner"));
     jw_put_nonempty(w, "s3.signer.endpoint", endpoint);
@@ -287,6 +317,14 @@ static enum access_privilege privilege_of(const struct api_call *call,
     return (held & PRIVILEGE_APPEND) != 0 ? ACCESS_APPEND : ACCESS_READ;
 }
 
+/* A Delta log is part of its table, so a client that may only append deletes nothing of it. */
+static enum access_scratch scratch_of(const struct table_place *place, enum access_privilege held,
+                                      enum access_privilege given)
+{
+    bool is_allowed = held == ACCESS_WRITE || place->scratch == ACCESS_SCRATCH_SORT;
+    return given == ACCESS_APPEND && is_allowed ? place->scratch : ACCESS_SCRATCH_NONE;
+}
+
 /* Keys are made only when a client asks. */
 static void note_vending(const struct api_call *call, struct str warehouse, status made)
 {
@@ -303,13 +341,16 @@ static status get_keys(struct api_call *call, const struct table_place *place,
                        struct vend_credentials *out)
 {
     struct env *env = call->api->env;
+    enum access_privilege held = privilege_of(call, place);
+    enum access_privilege given = held == ACCESS_WRITE && !place->may_delete ? ACCESS_APPEND : held;
     const struct vend_wanted wanted = {.profile = &place->profile,
                                        .warehouse = place->warehouse.name,
                                        .warehouse_id = place->warehouse.id,
                                        .storage_version = place->warehouse.storage_version,
                                        .location = place->location,
-                                       .privilege = privilege_of(call, place),
+                                       .privilege = given,
                                        .is_no_file = place->is_no_file,
+                                       .scratch = scratch_of(place, held, given),
                                        .is_brief = call->request.user.size > 0,
                                        .user = call->request.user,
                                        .now_ms = env->ops->wall_ns(env) / 1000000};
@@ -323,8 +364,9 @@ static status get_keys(struct api_call *call, const struct table_place *place,
     if (wanted.is_brief)
         LOG(call->api->log, INFO, "access.credentials", "a client gets credentials for a table",
             TEXT("user", call->request.user), TEXT("location", place->location),
-            CSTR("privilege", names[wanted.privilege]), U64("expires_ms", out->expires_ms),
-            TEXT("client", call->exchange->client_address), TEXT("session", session));
+            CSTR("privilege", names[held]), FLAG("deletes", wanted.privilege == ACCESS_WRITE),
+            U64("expires_ms", out->expires_ms), TEXT("client", call->exchange->client_address),
+            TEXT("session", session));
     return OK;
 }
 
@@ -388,26 +430,31 @@ static status add_to_etag(struct api_call *call)
     return OK;
 }
 
-/* The answer for a staged table is complete already, with an empty "config" at its end. */
-static status add_to_staged(struct api_call *call)
+/* The answer for a staged table is complete already, and its last member is "config". */
+static status add_to_staged(struct api_call *call, struct str access)
 {
-    static const char tail[] = "\"config\":{}}";
     struct str json = call->response.json;
-    if (call->response.access.size == 0 || !str_ends(json, str_from(tail)))
+    size_t at = json.size;
+    while (at > 0 && !str_starts(str_from_pos(json, at), STR("\"config\":{")))
+        at--;
+    if (at == 0)
         return OK;
     return TEXT_PRINTF(call->exchange->arena, call->response.json, &call->diag, "%.*s%.*s}",
-                       (int)(json.size - (sizeof(tail) - 1)), json.data,
-                       STR_ARG(call->response.access));
+                       (int)at, json.data, STR_ARG(access));
 }
 
 static status add_access(struct api_call *call)
 {
     struct table_place place;
+    struct str access;
     TRY(call__open_table_place(call, &place));
-    TRY(write_access(call, &place, &call->response.access));
+    TRY(write_access(call, &place, &access));
+    if (access.size == 0)
+        return OK;
     if (is_staged(call))
-        return add_to_staged(call);
-    return call->response.access.size > 0 ? add_to_etag(call) : OK;
+        return add_to_staged(call, access);
+    call->response.access = access;
+    return add_to_etag(call);
 }
 
 /* --- GET .../credentials --- */
@@ -448,7 +495,6 @@ void call__forgive_grant(struct api_call *call)
         CSTR("why", diag_message(&call->diag, call->result.code)));
     diag_reset(&call->diag);
     call->result = OK;
-    call->response.access = STR("");
 }
 
 void call__match_etag(struct api_call *call)

@@ -269,6 +269,12 @@ status call__sign(struct api_call *call)
                     "the warehouse %.*s is read-only, because it shows an earlier state",
                     STR_ARG(call->past.prefix));
     TRY(check_privilege(call, &signing->allowed));
+    if (signing->allowed.deletes && !signing->place.warehouse.engines_delete)
+        return FAIL(&call->diag, DENIED,
+                    "only tarn deletes files in the warehouse %.*s. Use `tarn table expire` or "
+                    "`tarn table orphans`, or let engines delete with `tarn warehouse "
+                    "update --engines-delete on`",
+                    STR_ARG(signing->place.warehouse.name));
     if (signing->allowed.replaces &&
         (call->access.on_table & (PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN)) == 0)
         signing->if_none_match = STR("*");

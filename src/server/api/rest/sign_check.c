@@ -504,7 +504,10 @@ status sign_check(const struct sign_place *place, const struct sign_wanted *want
     if (shape->scope == ON_DELETE)
         TRY(check_delete(place, wanted->body, arena, diag));
     TRY(check_headers(place, wanted, arena, diag));
-    bool is_upload = parameter_find(&list, "uploadId") != NULL;
+    const struct parameter *upload = parameter_find(&list, "uploadId");
+    bool is_upload = upload != NULL;
+    if (is_upload && upload->value.size == 0) /* Some servers then delete or replace the file. */
+        return denied(diag, "its uploadId is empty");
     *out = (struct sign_allowed){
         .host = bare_host(place->scheme, target.host),
         .path = target.path,

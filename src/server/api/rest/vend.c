@@ -65,8 +65,8 @@ static struct str key_of(const struct vend_wanted *wanted, struct str audit_name
 {
     return arena_printf(arena, "%" PRIu32 "/%" PRIu64 "/%d/%d/%.*s/%.*s/%.*s\n%.*s",
                         wanted->warehouse_id, wanted->storage_version, (int)wanted->privilege,
-                        wanted->is_brief + 2 * wanted->is_no_file, STR_ARG(audit_name),
-                        STR_ARG(wanted->warehouse), STR_ARG(wanted->location),
+                        wanted->is_brief + 2 * wanted->is_no_file + 4 * (int)wanted->scratch,
+                        STR_ARG(audit_name), STR_ARG(wanted->warehouse), STR_ARG(wanted->location),
                         STR_ARG(wanted->source.size > 0 ? wanted->source : STR("")));
 }
 
@@ -227,6 +227,7 @@ static status assume(const struct vend_wanted *wanted, struct arena *arena, stru
                                        .kms_key = key,
                                        .allows_bucket_key = amazon_serves(profile),
                                        .is_no_file = wanted->is_no_file,
+                                       .scratch = wanted->scratch,
                                        .privilege = wanted->privilege};
     TRY(access_policy_write(&scope, arena, diag, &role.policy));
     ASSERT(role.policy.size > 0); /* Without a policy, the client would get the whole role. */
@@ -255,8 +256,10 @@ static status downscope(const struct vend_wanted *wanted, struct arena *arena, s
     struct str boundary = {"", 0};
     uint64_t valid_s = 0;
     TRY(uri_root_parse(wanted->location, diag, &root));
-    const struct access_scope scope = {
-        .bucket = root.bucket, .prefix = root.prefix, .privilege = wanted->privilege};
+    const struct access_scope scope = {.bucket = root.bucket,
+                                       .prefix = root.prefix,
+                                       .privilege = wanted->privilege,
+                                       .scratch = wanted->scratch};
     TRY(access_boundary_write(&scope, arena, diag, &boundary));
     TRY(gcs_downscope(wanted->profile, boundary, arena, diag, &out->session_token, &valid_s));
     out->expires_ms = wanted->now_ms + valid_s * 1000;

@@ -28,6 +28,7 @@ struct vend_wanted {
     struct str source;
     bool is_no_file; /* as in struct access_scope */
     struct str user; /* the caller's subject, such as "user:etl"; may be empty */
+    enum access_scratch scratch;
 };
 
 struct vend;

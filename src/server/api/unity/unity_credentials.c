@@ -28,6 +28,19 @@ static status need_no_file(struct api_call *call, struct table_place *place)
     return OK;
 }
 
+/* The writers of a followed table remove the expired part of its log themselves. If deltalake may
+ * not, it reports an error for a commit that has happened, and a job would repeat the commit. */
+static status allow_tidying(struct unity_call *self, struct table_place *place)
+{
+    struct catalog_context context = unity__context(self);
+    struct catalog_delta_log log;
+
+    TRY(catalog_delta_get(&context, place->warehouse.id, self->call.response.object_id, &log));
+    if (log.mode == DELTA_BY_PATH)
+        place->scratch = ACCESS_SCRATCH_DELTA_LOG;
+    return OK;
+}
+
 static status get_keys(struct unity_call *self, struct keys *out)
 {
     struct api_call *call = &self->call;
@@ -37,6 +50,8 @@ static status get_keys(struct unity_call *self, struct keys *out)
     if (self->only_reads)
         call->access.on_table &= PRIVILEGE_READ | PRIVILEGE_DESCRIBE;
     TRY(call__open_table_place(call, &place));
+    if (call->request.op == CATALOG_TABLE_CREDENTIALS)
+        TRY(allow_tidying(self, &place));
     if (self->is_for_path && place.profile.kind == STORAGE_S3 && !place.is_shared)
         TRY(need_no_file(call, &place));
     if ((call->access.on_table & PRIVILEGE_READ) != 0)

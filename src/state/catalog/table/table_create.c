@@ -217,12 +217,15 @@ static status stage(struct catalog_context *context, const struct catalog__place
     TRY(table__build_rows(edit));
     ASSERT(edit->id == 0 && edit->now.metadata_location.size == 0); /* it has no version */
     TRY(table__header_put(edit));
-    struct catalog_response response = {
-        .body = CATALOG_BODY_TABLE, .warehouse = place->warehouse.id, .with_config = true};
+    struct catalog_response response = {.body = CATALOG_BODY_TABLE,
+                                        .warehouse = place->warehouse.id,
+                                        .with_config = true,
+                                        .access = table__client_settings(&place->warehouse)};
     TRY(collect_document(&scratch, &response, &out->json));
     TRY(table__metadata_folder(edit, &out->metadata_folder));
     TRY(claims__reserve(context, &place->warehouse, edit->now.location));
     out->table_location = edit->now.location;
+    out->is_sorted = edit->now.default_order_id > 0;
     out->http = 200;
     out->body = CATALOG_BODY_JSON;
     return OK;

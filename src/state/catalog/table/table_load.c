@@ -4,17 +4,28 @@
  * already.
  *
  * The body is not built here: the response names the table, and the caller streams it (stream.h).
- * An ETag depends on the table, its metadata location and the mode. So a conditional load reads one
- * row.
+ * An ETag depends on the table, its metadata location, its settings and the mode. So a conditional
+ * load reads one row.
  */
 #include "state/catalog/table/table.h"
+
+/* Iceberg's Java library has such a setting only for S3. It holds for a client's own keys too. */
+struct str table__client_settings(const struct catalog_warehouse *warehouse)
+{
+    bool is_told = !warehouse->engines_delete && str_starts(warehouse->location, STR("s3"));
+    return is_told ? STR("\"config\":{\"s3.delete-enabled\":\"false\"}") : STR("");
+}
 
 status table__respond_header(struct catalog_context *context, const struct catalog__place *place,
                              uint64_t id, const struct table_header *header, bool with_config,
                              bool refs_only, struct catalog_response *out)
 {
-    struct str etag;
-    TRY(catalog__etag(context, id, header->metadata_location, refs_only, &etag));
+    struct str etag, tagged = header->metadata_location;
+    out->access = table__client_settings(&place->warehouse);
+    if (out->access.size > 0)
+        TRY(TEXT_PRINTF(context->arena, tagged, context->diag, "%.*s%.*s",
+                        STR_ARG(header->metadata_location), STR_ARG(out->access)));
+    TRY(catalog__etag(context, id, tagged, refs_only, &etag));
     out->http = 200;
     out->body = CATALOG_BODY_TABLE;
     out->warehouse = place->warehouse.id;
@@ -25,6 +36,7 @@ status table__respond_header(struct catalog_context *context, const struct catal
     out->object_uuid = header->uuid;
     out->snapshot_count = header->snapshot_count;
     out->table_location = header->location;
+    out->is_sorted = header->default_order_id > 0;
     out->etag = etag;
     return OK;
 }
@@ -73,5 +85,6 @@ status table__locate(struct catalog_context *context, const struct catalog__plac
     out->warehouse = place->warehouse.id;
     out->object_id = id;
     out->table_location = header.location;
+    out->is_sorted = header.default_order_id > 0;
     return OK;
 }

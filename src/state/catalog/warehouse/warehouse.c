@@ -6,7 +6,8 @@
  * Row W <name>: {"id":1,"name":"lake","location":"file:///data/lake","publish":"sync"}, and when
  * they are not 0, empty or false: "storage-version", "storage" (an object), "secret" (sealed text),
  * "undrop-ms", "default-undrop-ms", "protected", "plans-scans", "gzip-metadata", "plain-layout",
- * "shared-locations", "claims", "history-chosen" with "history-ms", "history-since-ms" and "role".
+ * "shared-locations", "claims", "history-chosen" with "history-ms", "history-since-ms", "role" and
+ * "engines-delete".
  *
  * W1  Locations are canonical and no two of them overlap, so a file belongs to at most one
  *     warehouse.
@@ -62,7 +63,8 @@ static const struct field row_items[] = {
     ROW("history-chosen", FIELD_BOOL, warehouse.is_history_chosen, 0),
     ROW("history-ms", FIELD_U64, warehouse.history_ms, 0),
     ROW("history-since-ms", FIELD_U64, warehouse.history_since_ms, 0),
-    ROW("role", FIELD_U32, warehouse.role, 0)};
+    ROW("role", FIELD_U32, warehouse.role, 0),
+    ROW("engines-delete", FIELD_BOOL, warehouse.engines_delete, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a warehouse's row",
                                          .row_status = STATUS_CORRUPT};
 

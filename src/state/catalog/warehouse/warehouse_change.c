@@ -122,6 +122,11 @@ status catalog_warehouse_change(struct catalog_context *context,
                                  context->diag));
     if (change->has_delta_log)
         warehouse.has_delta_logs = change->delta_log;
+    if (change->engines_delete)
+        TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_5_1, "engines-delete",
+                                 context->diag));
+    if (change->has_engines_delete)
+        warehouse.engines_delete = change->engines_delete;
     if (change->has_layout)
         warehouse.layout = change->layout;
     if (change->has_shares_locations)
