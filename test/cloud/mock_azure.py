@@ -202,6 +202,8 @@ class Azure(Cloud):
         name, comp = request.path.removeprefix(f"/{ACCOUNT}")[1:], request.query.get("comp")
         if (name, request.query.get("restype"), comp) == ("", "service", "userdelegationkey"):
             return self._delegation_key(request)
+        if (name, comp) == ("", "properties"):  # no role for data may read an account's settings
+            raise refusal(403, "AuthorizationPermissionMismatch")
         name += f"/{request.query.get('prefix', '')}" if comp == "list" else ""
         grant = self._delegated(request, name) if "sig" in request.query else self._bearer(request)
         self.uses.append(Use(grant, request, name))

@@ -292,6 +292,7 @@ WAREHOUSES = [
     Case("WAREHOUSE_DROP", "DELETE /api/management/v1/catalogs/{w}", "warehouse", "own"),
     Case("WAREHOUSE_VALIDATE", f"POST {W}/{{w}}/validate", "warehouse", "own"),
     Case("WAREHOUSE_VALIDATE", f"POST {W}/{{w}}/storage/validate-access", "warehouse", "own"),
+    Case("WAREHOUSE_VALIDATE", f"GET {W}/{{w}}/safeguards", "warehouse", "own"),
     Case("WAREHOUSE_PROTECTION", f"GET {W}/{{w}}/protection", "warehouse", "see"),
     Case("WAREHOUSE_PROTECT", f"POST {W}/{{w}}/protection", "warehouse", "own", PROTECT),
     Case("DROPPED_LIST", f"GET {W}/{{w}}/deleted-tabulars", "warehouse", "own"),

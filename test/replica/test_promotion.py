@@ -3,6 +3,7 @@
 
 import json
 import threading
+import time
 
 import deltalake
 import runner
@@ -236,3 +237,17 @@ def test_overwriting_repairs_a_standby_that_has_lost_files():
     standby.follow(source, "--overwrite", "--yes")
     standby.catch_up()
     assert standby.ids("t") == [1, 2]
+
+
+def test_a_file_that_a_standby_has_copied_again_is_no_damage():
+    source, standby = fresh()
+    source.create("t", {}).append(rows(1, 2))
+    standby.follow(source)
+    standby.catch_up()
+    lose(standby, ".parquet")
+    time.sleep(3.1)  # a file that is written together with its commit is never suspected
+    standby.follow(source, "--overwrite", "--yes")
+    standby.catch_up()
+    standby.replica("promote", "--force", "--yes")
+    found = standby.json("table", "verify", "ns.t")
+    assert found["problems"] == 0 and found["newest-write-ms"] > 0, found

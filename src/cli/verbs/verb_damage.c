@@ -12,11 +12,19 @@
 
 /* --- verify --- */
 
+struct accepting {
+    struct cli cli;
+    uint64_t until_ms; /* 0: nothing is accepted */
+};
+
 static status write_verify(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
+    uint64_t until_ms = CONTAINER_OF(cli, struct accepting, cli)->until_ms;
     (void)diag;
     if (args_has(cli->args, "all"))
         jw_put_bool(w, "all", true);
+    if (until_ms != 0)
+        jw_put_u64(w, "accept-until-ms", until_ms);
     return OK;
 }
 
@@ -26,14 +34,34 @@ static void print_line(FILE *out, struct str text)
     (void)fputc('\n', out);
 }
 
+/* A first check finds the files, so that nothing is accepted that is written later. */
+static int find_rewritten(struct accepting *run)
+{
+    static const struct table_task look = {"verify-table", write_verify, .is_quiet = true};
+    const struct json *found = NULL;
+    int exit_code = table_task_run(&run->cli, &look, &found);
+    uint64_t count = json_u64_or(found, "unproven", 0);
+    if (exit_code != CLI_OK || count == 0)
+        return exit_code;
+    run->until_ms = json_u64_or(found, "newest-write-ms", 0);
+    if (run->cli.format == CLI_TABLE)
+        (void)fprintf(run->cli.out, "accepting %" PRIu64 " file%s that %s written again\n", count,
+                      plural((int64_t)count), count == 1 ? "was" : "were");
+    return CLI_OK;
+}
+
 int cli_table_verify(struct cli *cli)
 {
     static const struct table_task verify = {"verify-table", write_verify};
     const struct json *made = NULL, *problem;
-    int exit_code = table_task_run(cli, &verify, &made);
+    struct accepting run = {*cli, 0};
+    int exit_code = args_has(cli->args, "accept") ? find_rewritten(&run) : CLI_OK;
+    if (exit_code == CLI_OK)
+        exit_code = table_task_run(&run.cli, &verify, &made);
     if (exit_code != CLI_OK)
         return exit_code;
     uint64_t problems = json_u64_or(made, "problems", 0);
+    uint64_t rewritten = json_u64_or(made, "rewritten", 0);
     if (cli->format != CLI_TABLE)
         return problems == 0 ? CLI_OK : CLI_FAILURE;
     for (struct json_iter iter = json_iter(json_get(made, "examples"));
@@ -49,6 +77,11 @@ int cli_table_verify(struct cli *cli)
                   " problem%s\n",
                   json_u64_or(made, "files", 0), json_u64_or(made, "manifests", 0),
                   json_u64_or(made, "bytes", 0), problems, plural((int64_t)problems));
+    if (rewritten > 0)
+        (void)fprintf(cli->out, "restore the files that were written again; %s\n",
+                      json_u64_or(made, "unproven", 0) == rewritten
+                          ? "if they are right as they are, run this command with --accept"
+                          : "if you cannot, see docs/guides/repair-table.md");
     return problems == 0 ? CLI_OK : CLI_FAILURE;
 }
 

@@ -3,10 +3,13 @@
  * verb_doctor.c - tarn doctor: is this machine, with these settings, fit to run a node?
  *
  * Each check ends in PASS, WARN or FAIL, and prints what it found and what to do. It uses the same
- * settings as `tarn serve`, and changes nothing but temporary files that it removes.
+ * settings as `tarn serve`, and changes nothing but temporary files that it removes. A line with
+ * INFO is about a choice that is no fault, but has a risk.
  */
 #include "base/condition.h"
 #include "base/timefmt.h"
+#include "cli/access/bearer.h"
+#include "cli/access/destination.h"
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/machine.h"
@@ -16,6 +19,7 @@
 #include "io/net/tls.h"
 #include "io/object_store/object.h"
 #include "io/object_store/profile_identity.h"
+#include "io/object_store/safeguards.h"
 #include "io/pulsar/pulsar.h"
 #include "replica/storage/wal_measure.h"
 #include "worker/duckdb/engine.h"
@@ -29,7 +33,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum grade { PASS, WARN, FAIL_ };
+enum grade { PASS, INFO, WARN, FAIL_ };
 enum { APPENDS = 300, FILES_WANTED = 4096, SLOW_APPEND_US = 10000, YEAR_2025_S = 1735689600 };
 enum { DAYS_LEFT_MIN = 30 };
 
@@ -39,12 +43,13 @@ struct doctor {
     struct print_table table;
     unsigned failed;
     unsigned warned;
+    bool is_running; /* a node answers on the ports of these settings */
 };
 
 static void found(struct doctor *doctor, enum grade grade, const char *check, struct str seen,
                   const char *fix)
 {
-    static const char *const names[] = {"PASS", "WARN", "FAIL"};
+    static const char *const names[] = {"PASS", "INFO", "WARN", "FAIL"};
     const struct str cells[4] = {str_from(names[grade]), str_from(check), seen,
                                  str_from(grade == PASS ? "" : fix)};
     print_table_row(&doctor->table, cells);
@@ -221,9 +226,10 @@ static void check_ports(struct doctor *doctor)
     for (size_t i = 0; i < count; i++)
         if (taken[i] >= 0)
             (void)close(taken[i]);
+    doctor->is_running = missing.size > 0 && is_alive(doctor);
     if (missing.size == 0)
         found(doctor, PASS, "ports", SEEN("%.*s are free", STR_ARG(seen)), "");
-    else if (is_alive(doctor))
+    else if (doctor->is_running)
         found(doctor, PASS, "ports", SEEN("%.*s: a node is running there", STR_ARG(seen)), "");
     else
         found(doctor, FAIL_, "ports", SEEN("%.*s cannot be listened on", STR_ARG(missing)),
@@ -424,6 +430,112 @@ static void check_warehouse(struct doctor *doctor, const struct server_warehouse
               "check the location, the identity or keys, and their permissions");
 }
 
+/* --- what protects the files of warehouses from clients --- */
+
+static void found_safeguard(struct doctor *doctor, const char *about, struct str warehouse,
+                            struct safeguard safeguard)
+{
+    found(doctor, safeguard.status_of == SAFEGUARD_HOLDS ? PASS : INFO,
+          SEEN("%s %.*s", about, STR_ARG(warehouse)).data, safeguard.detail,
+          SEEN("%.*s", STR_ARG(safeguard.fix)).data);
+}
+
+/* A warehouse of the settings has no profile, until somebody stores one in the running node. */
+static void check_safeguards_here(struct doctor *doctor, const struct server_warehouse *warehouse)
+{
+    struct arena *arena = doctor->cli->arena;
+    struct str root = str_from(warehouse->location == NULL ? "" : warehouse->location);
+    enum storage_kind kind = STORAGE_FILE;
+    (void)storage_kind_of(root, &kind);
+    struct storage_profile profile = storage_profile_empty(kind);
+    if (!is_ok(
+            storage_profile_from_environment(kind, from_environment, NULL, arena, NULL, &profile)))
+        return; /* check_warehouse has reported that */
+    struct safeguard bypass = safeguard_against_bypass(&profile, false);
+    if (kind != STORAGE_FILE)
+        bypass.detail = SEEN("%.*s, unless a storage profile is stored", STR_ARG(bypass.detail));
+    found_safeguard(doctor, "bypass", str_from(warehouse->name), bypass);
+    found_safeguard(doctor, "versions", str_from(warehouse->name),
+                    safeguard_of_versions(root, &profile, arena));
+}
+
+static void check_safeguards_there(struct doctor *doctor, struct remote *remote, struct str name)
+{
+    static const char *const abouts[] = {"bypass", "versions"};
+    struct diag diag = {.count = 0};
+    struct remote_reply reply = {.json = NULL};
+    struct buf path;
+    buf_init(&path, doctor->cli->arena, SIZE_MAX);
+    buf_str(&path, STR("/warehouse/"));
+    name_write_encoded(&path, name);
+    buf_str(&path, STR("/safeguards"));
+    status asked =
+        remote_manage(remote, "GET", buf_view(&path), STR(""), doctor->cli->arena, &diag, &reply);
+    for (size_t i = 0; i < COUNTOF(abouts); i++) {
+        const struct json *told = json_get(reply.json, abouts[i]);
+        bool holds = str_is(json_text(told, "status"), safeguard_status_name(SAFEGUARD_HOLDS));
+        struct safeguard safeguard = {holds ? SAFEGUARD_HOLDS : SAFEGUARD_UNKNOWN,
+                                      json_text(told, "detail"), json_text(told, "fix")};
+        if (!is_ok(asked)) {
+            safeguard.detail = SEEN("not known: %s", diag_message(&diag, asked.code));
+            safeguard.fix = STR("set TARN_TOKEN to a token of the warehouse's owner");
+        }
+        found_safeguard(doctor, abouts[i], name, safeguard);
+    }
+}
+
+static status ask_node(struct doctor *doctor, const char *uri, struct remote *remote,
+                       struct diag *diag)
+{
+    struct arena *arena = doctor->cli->arena;
+    struct remote_options options = {.uri = uri, .tls = client_tls(doctor->cli)};
+    struct remote_reply reply;
+    const struct json *warehouse;
+    TRY(bearer_choose(doctor->cli, &options, diag));
+    TRY(remote_connect(uri, options.tls, diag, remote));
+    remote->management = remote_api(arena, remote->uri, "management");
+    TRY(remote_authorize(remote, arena, &options, diag));
+    TRY(remote_manage(remote, "GET", STR("/warehouse"), STR(""), arena, diag, &reply));
+    for (struct json_iter iter = json_iter(json_get(reply.json, "warehouses"));
+         json_next(&iter, NULL, &warehouse);)
+        check_safeguards_there(doctor, remote, json_text(warehouse, "name"));
+    return OK;
+}
+
+/* NULL: no node is known to run. */
+static const char *node_uri(struct doctor *doctor)
+{
+    const struct settings_address *at = &doctor->settings->listen;
+    const char *given = destination_given(doctor->cli, "uri", "TARN_URI");
+    if (given != NULL || !doctor->is_running || at->port == 0)
+        return given;
+    bool is_any = strcmp(at->host, "0.0.0.0") == 0 || strcmp(at->host, "::") == 0;
+    bool is_v6 = !is_any && strchr(at->host, ':') != NULL;
+    return SEEN("%s://%s%s%s:%u", server_scheme(&doctor->settings->server), is_v6 ? "[" : "",
+                is_any ? "127.0.0.1" : at->host, is_v6 ? "]" : "", (unsigned)at->port)
+        .data;
+}
+
+/* Only a running node knows the stored profiles, and the warehouses that the settings lack. */
+static void check_safeguards(struct doctor *doctor)
+{
+    const struct server_config *config = &doctor->settings->server;
+    const char *uri = node_uri(doctor);
+    if (uri != NULL) {
+        struct diag diag = {.count = 0};
+        struct remote remote = {.http = NULL};
+        status asked = ask_node(doctor, uri, &remote, &diag);
+        remote_close(&remote);
+        if (is_ok(asked))
+            return;
+        found(doctor, INFO, "safeguards",
+              SEEN("could not ask %s: %s", uri, diag_message(&diag, asked.code)),
+              "to see the stored profiles, give --uri, and TARN_TOKEN with an owner's token");
+    }
+    for (size_t i = 0; i < config->warehouse_count; i++)
+        check_safeguards_here(doctor, &config->warehouses[i]);
+}
+
 /* Only a warning: the catalog runs without it, and workers may be on other machines. */
 static void check_engine(struct doctor *doctor)
 {
@@ -523,6 +635,7 @@ static int examine(struct doctor *doctor)
     check_identity(doctor, STORAGE_GCS, "identity google");
     for (size_t i = 0; i < settings->server.warehouse_count; i++)
         check_warehouse(doctor, &settings->server.warehouses[i]);
+    check_safeguards(doctor);
     check_engine(doctor);
     check_pulsar(doctor);
     check_clock(doctor);

@@ -8,6 +8,8 @@
 #include "io/catalog/name.h"
 #include "io/catalog/table_files.h"
 #include "state/catalog/delta/delta.h"
+#include "state/catalog/maintenance/maintenance_rules.h"
+#include "state/jobs/names.h"
 #include "table/delta/log.h"
 #include "table/delta/paths.h"
 
@@ -39,6 +41,27 @@ void damage_report(struct log *log, struct str warehouse, const struct catalog_i
                                         .lapse_s = DAMAGE_REPORT_LASTS_S};
     condition_raise(log, note, "%.*s", STR_ARG(evidence));
     arena_deinit(&arena);
+}
+
+status damage_keep_result(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t id)
+{
+    struct maintenance_verified check = {.input = NULL};
+    struct jobs_task task;
+    uint64_t replaced = 0;
+    TRY(jobs_get_task(jobs, id, &task));
+    if (!str_is(task.work.kind, "verify-table") ||
+        !is_ok(json_parse_document(catalog->arena, task.work.input, NULL, &check.input)) ||
+        !is_ok(json_parse_document(catalog->arena, task.result, NULL, &check.result)))
+        return OK;
+    check.requests = task.usage.reads + task.usage.writes;
+    check.task = jobs_name_is_reserved(task.work.unique) ? id : 0;
+    TRY(catalog_maintenance_verified(catalog, &check, &replaced));
+    /* Tasks are kept for a week, which would be seven checks for each table. */
+    status forgotten = replaced == 0 ? OK : jobs_forget(jobs, replaced);
+    if (forgotten.code != STATUS_NOT_FOUND)
+        return forgotten;
+    diag_reset(jobs->diag);
+    return OK;
 }
 
 /* --- Delta logs --- */

@@ -28,6 +28,10 @@ void damage_check_delta_log(struct log *log, struct env *env, struct object_stor
                             struct kv_reader *view, const struct catalog_version *version,
                             const struct catalog_delta_commit *commit, struct arena *arena);
 
+/* For the log entry that completes a task. If it has checked a table, the table's marks of
+ * maintenance get what the next check needs. */
+status damage_keep_result(struct catalog_context *catalog, struct jobs_context *jobs, uint64_t id);
+
 /* The newest task that has checked a table. */
 struct damage_verdict {
     uint64_t table; /* a hash of its name */

@@ -216,7 +216,7 @@ static bool is_any_due(const struct maintenance_needs *needs)
             return false;
         due = true;
     }
-    return due && !needs->is_off;
+    return due;
 }
 
 /* The marks stay as they are, so the work is due after a take-over. */

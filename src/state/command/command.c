@@ -333,6 +333,7 @@ const char *maintenance_kind_name(enum maintenance_kind kind)
         [MAINTENANCE_ROWS] = JOBS_KIND_ROWS,
         [MAINTENANCE_TIERS] = JOBS_KIND_TIERS,
         [MAINTENANCE_ORPHANS] = JOBS_KIND_ORPHANS,
-        [MAINTENANCE_STATISTICS] = JOBS_KIND_STATISTICS};
+        [MAINTENANCE_STATISTICS] = JOBS_KIND_STATISTICS,
+        [MAINTENANCE_VERIFY] = JOBS_KIND_VERIFY};
     return jobs_kind_name(ids[kind]);
 }

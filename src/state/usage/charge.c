@@ -7,6 +7,7 @@
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
+#include "state/jobs/names.h"
 #include "state/kv/cluster_version.h"
 
 static const uint64_t REPORT_MAX = UINT64_C(1) << 40;
@@ -67,8 +68,9 @@ static status charge(struct catalog_context *catalog, struct jobs_context *jobs,
     TRY(jobs_get_task(jobs, id, &task));
     TRY(jobs_add_usage(jobs, &task, usage));
     const struct usage_resource resource = resource_of(catalog, &task);
+    /* The daily check of a table is no sign that files have gone. */
     if ((usage.writes > 0 && str_is(task.work.kind, "move-storage-class")) ||
-        str_is(task.work.kind, "verify-table"))
+        (str_is(task.work.kind, "verify-table") && !jobs_name_is_reserved(task.work.unique)))
         TRY(usage_ask_for_listing(catalog, resource));
     return usage_add(catalog, resource, STR(""), &sums);
 }

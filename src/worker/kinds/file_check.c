@@ -6,53 +6,85 @@
  *     cannot be parsed. A repair drops lost files, so a doubt must never count as a loss.
  * K2  An Avro file that is cut off between two blocks can be parsed. So a manifest is compared with
  *     its line in the list, and an empty list with the snapshot's summary.
+ * K3  A listing can only show that a file is fine. The store is asked for any other file.
  */
 #include "worker/kinds/file_check.h"
 
+#include "base/timefmt.h"
 #include "io/net/parallel.h"
 #include "table/delta/actions.h"
+#include "worker/kinds/file_footer.h"
 #include "worker/kinds/file_types.h"
 
 #include <inttypes.h>
 
-enum { LOOKS = 256, SEEN_BYTES_EACH = 64, LOOK_ARENA_BYTES = 64 << 20 };
+enum { LOOKS = 256, SEEN_BYTES_EACH = 80, LOOK_ARENA_BYTES = 64 << 20 };
+enum { READS = 32, BOUNDS_BYTES_MAX = 64 << 10 };
 static const size_t FILE_BYTES_MAX = (size_t)1 << 30;
 
 /* A file that a manifest names, and the store's answer. */
 struct file_look {
     struct str path;
-    int64_t size; /* as the manifest has it */
-    uint64_t bytes;
+    int64_t size;                     /* as the manifest has it */
+    const struct commit_time *commit; /* that added it; NULL: not known */
+    struct file_claims claims;
+    bool is_parquet;
+    struct listed_file found;
+    enum lateness lateness;
+    bool is_changed; /* it is late, and `why` says what contradicts the manifest */
     status result;
     struct diag why;
+};
+struct manifest_read {
+    const struct manifest_file *line;
+    struct arena arena;
+    struct str bytes;
+    struct file_look look;
 };
 
 status file_check_open(struct file_check *self, struct diag *diag)
 {
-    self->seen = (struct id_set){.allocator = allocator_heap()};
+    self->seen = (struct id_set){.allocator = allocator_heap(), .item_bytes = sizeof(uint64_t)};
     arena_init(&self->manifest_arena, allocator_heap(), self->task->memory_bytes / 2);
     arena_init(&self->look_arena, allocator_heap(), LOOK_ARENA_BYTES);
+    TRY(ALLOCATE(self->task->arena, self->reads, READS, diag));
+    for (size_t i = 0; i < READS; i++)
+        arena_init(&self->reads[i].arena, allocator_heap(), self->task->memory_bytes / 2);
     return ALLOCATE(self->task->arena, self->looks, LOOKS, diag);
 }
 
 void file_check_close(struct file_check *self)
 {
+    for (size_t i = 0; self->reads != NULL && i < READS; i++)
+        arena_deinit(&self->reads[i].arena);
+    late_writes_close(&self->late);
+    file_listing_close(&self->listing);
     id_set_deinit(&self->seen);
     arena_deinit(&self->look_arena);
     arena_deinit(&self->manifest_arena);
 }
 
-bool file_check_is_new(struct file_check *self, struct str path)
+/* A path that two commits have added is new again for the earlier one, since the later one's writer
+ * may have replaced the file. `added_ms` is 0 if the commit is not known. */
+static bool is_new_for(struct file_check *self, struct str path, uint64_t added_ms)
 {
     struct diag ignored = {.count = 0};
     if (!self->remembers)
         return true;
     struct hash128 id = hash128(path, 0);
-    if (id_set_find(&self->seen, id) != NULL)
+    uint64_t *earliest_ms = id_set_find(&self->seen, id);
+    if (earliest_ms != NULL && (added_ms == 0 || added_ms >= *earliest_ms))
         return false;
-    if (self->seen.count < self->task->memory_bytes / 4 / SEEN_BYTES_EACH)
-        (void)is_ok(id_set_add(&self->seen, id, &ignored, NULL, NULL));
+    if (earliest_ms == NULL && self->seen.count < self->task->memory_bytes / 4 / SEEN_BYTES_EACH)
+        (void)is_ok(id_set_add(&self->seen, id, &ignored, &earliest_ms, NULL));
+    if (earliest_ms != NULL)
+        *earliest_ms = added_ms;
     return true;
+}
+
+bool file_check_is_new(struct file_check *self, struct str path)
+{
+    return is_new_for(self, path, 0);
 }
 
 /* Only a missing or corrupt file counts as lost, since a repair drops lost files (K1). */
@@ -65,7 +97,7 @@ status file_check_judge(struct file_check *self, struct str path, status result,
         path,
         result.code == STATUS_NOT_FOUND ? STR("it is missing")
                                         : str_from(diag_message(why, result.code)),
-        result.code == STATUS_NOT_FOUND || result.code == STATUS_CORRUPT};
+        .is_lost = result.code == STATUS_NOT_FOUND || result.code == STATUS_CORRUPT};
     if (fault.is_lost || status_class_of(result.code) == CLASS_INVALID)
         return self->found(self, &fault, diag);
     return diag_fail(diag, result.code, __FILE__, __LINE__, "%s", diag_message(why, result.code));
@@ -77,23 +109,100 @@ static status as_parsed(status result)
     return result.code == STATUS_INVALID ? (status){STATUS_CORRUPT} : result;
 }
 
+/* --- files that were written after their commit (late_write.h) --- */
+
+/* A listing has the time and the class. Without one, each costs a request. */
+static status date_file(const struct file_check *self, struct file_look *look, struct str location,
+                        struct arena *arena)
+{
+    struct object_store *store = self->table->store;
+    const struct listed_file *listed = file_listing_find(&self->listing, location);
+    struct str class_ = STR("");
+    if (look->commit == NULL || store->ops->modified == NULL)
+        return OK;
+    if (listed != NULL) {
+        look->found.modified_ms = listed->modified_ms;
+        look->found.tier = listed->tier;
+    } else {
+        TRY(store->ops->modified(store, location, &look->why, &look->found.modified_ms));
+    }
+    look->lateness = late_writes_judge(&self->late, look->commit, &look->found);
+    if (listed != NULL || look->lateness == LATE_NOT || store->kind == STORAGE_FILE)
+        return OK;
+    TRY(store->ops->class_of(store, location, arena, &look->why, &class_));
+    (void)object_class_cut(&class_);
+    look->found.tier = object_tier_named(class_);
+    look->lateness = late_writes_judge(&self->late, look->commit, &look->found);
+    return OK;
+}
+
+static status compare_footer(const struct file_check *self, struct file_look *look,
+                             struct str location)
+{
+    struct parquet_file file;
+    struct arena arena;
+    if (look->lateness == LATE_NOT || !look->is_parquet || look->found.tier == OBJECT_ARCHIVE)
+        return OK;
+    arena_init(&arena, allocator_heap(), FILE_FOOTER_ARENA_BYTES);
+    status result = as_parsed(file_footer_read(self->table->store, location, look->found.bytes,
+                                               &arena, &look->why, &file));
+    if (is_ok(result))
+        result = file_footer_compare(&file, &look->claims, self->name_mapping, &look->why);
+    arena_deinit(&arena);
+    look->is_changed = result.code == STATUS_CORRUPT;
+    return look->is_changed || result.code == STATUS_UNSUPPORTED ? OK : result;
+}
+
+static status judge_lateness(struct file_check *self, const struct file_look *look,
+                             struct diag *diag)
+{
+    char written[TIMEFMT_SIZE];
+    struct str what;
+    if (look->lateness == LATE_NOT)
+        return OK;
+    self->late_ms = u64_max(self->late_ms, look->found.modified_ms);
+    if (look->lateness == LATE_EXPLAINED && !look->is_changed)
+        return OK;
+    timefmt_iso_ms(look->found.modified_ms, written);
+    TRY(TEXT_PRINTF(&self->look_arena, what, diag,
+                    "it was written again after its commit, at %.19sZ%s%s", written,
+                    look->is_changed ? ", and " : "",
+                    look->is_changed ? diag_message(&look->why, STATUS_CORRUPT) : ""));
+    const struct file_fault fault = {look->path, what, .is_rewritten = true,
+                                     .is_unproven = !look->is_changed};
+    return self->found(self, &fault, diag);
+}
+
 /* --- sizes --- */
+
+static status look_at_file(const struct file_check *self, struct file_look *look,
+                           struct arena *arena)
+{
+    struct object_store *store = self->table->store;
+    struct str location;
+    TRY(remote_table_file(self->table, arena, look->path, &look->why, &location));
+    const struct listed_file *listed = file_listing_find(&self->listing, location);
+    if (listed != NULL && (look->size < 0 || listed->bytes == (uint64_t)look->size)) /* K3 */
+        look->found.bytes = listed->bytes;
+    else
+        TRY(store->ops->size(store, location, &look->why, &look->found.bytes));
+    if (look->found.bytes != (uint64_t)look->size)
+        return OK;
+    TRY(date_file(self, look, location, arena));
+    TRY(compare_footer(self, look, location));
+    if (!self->reads_footers || look->is_changed || !str_ends(location, STR(".parquet")))
+        return OK;
+    return file_types_check(store, location, look->found.bytes,
+                            self->table->metadata->format_version >= 3, &look->why);
+}
 
 static status look_at(void *context, size_t index, struct diag *diag)
 {
     struct file_check *self = context;
     struct file_look *look = &self->looks[index];
-    struct object_store *store = self->table->store;
-    struct str location;
     struct arena arena;
     arena_init(&arena, allocator_heap(), 1 << 20);
-    look->result = remote_table_file(self->table, &arena, look->path, &look->why, &location);
-    if (is_ok(look->result))
-        look->result = store->ops->size(store, location, &look->why, &look->bytes);
-    if (is_ok(look->result) && self->reads_footers && look->bytes == (uint64_t)look->size &&
-        str_ends(location, STR(".parquet")))
-        look->result = file_types_check(store, location, look->bytes,
-                                        self->table->metadata->format_version >= 3, &look->why);
+    look->result = look_at_file(self, look, &arena);
     arena_deinit(&arena);
     enum status_class class_ = status_class_of(look->result.code);
     if (is_ok(look->result) || class_ == CLASS_NOT_FOUND || class_ == CLASS_INVALID)
@@ -106,12 +215,13 @@ static status judge_look(struct file_check *self, struct file_look *look, struct
 {
     if (is_ok(look->result)) {
         self->files++;
-        self->bytes += look->bytes;
+        self->bytes += look->found.bytes;
     }
-    if (is_ok(look->result) && look->size >= 0 && look->bytes != (uint64_t)look->size)
+    if (is_ok(look->result) && look->size >= 0 && look->found.bytes != (uint64_t)look->size)
         look->result = FAIL(&look->why, CORRUPT, "has %" PRIu64 " bytes instead of %" PRId64,
-                            look->bytes, look->size);
-    return file_check_judge(self, look->path, look->result, &look->why, diag);
+                            look->found.bytes, look->size);
+    TRY(file_check_judge(self, look->path, look->result, &look->why, diag));
+    return judge_lateness(self, look, diag);
 }
 
 /* Stores answer many parallel requests as fast as one. The worker reports faults in the order of
@@ -128,13 +238,29 @@ status file_check_flush(struct file_check *self, struct diag *diag)
     return OK;
 }
 
+/* Wide bounds are left out, so that the looks of one flush fit into their arena. */
+static status keep_bounds(struct file_check *self, struct avro_value *bounds, struct diag *diag)
+{
+    bounds->found &= bounds->bytes.size <= BOUNDS_BYTES_MAX;
+    return bounds->found ? TEXT_COPY(&self->look_arena, bounds->bytes, bounds->bytes, diag) : OK;
+}
+
+static status add_look(struct file_check *self, const struct file_look *wanted, struct diag *diag)
+{
+    struct file_look *look = &self->looks[self->look_count];
+    uint64_t added_ms = wanted->commit == NULL ? 0 : wanted->commit->list.modified_ms;
+    if (!is_new_for(self, wanted->path, added_ms) && self->skips_seen)
+        return OK;
+    *look = *wanted;
+    TRY(TEXT_COPY(&self->look_arena, look->path, wanted->path, diag));
+    TRY(keep_bounds(self, &look->claims.lower_bounds, diag));
+    TRY(keep_bounds(self, &look->claims.upper_bounds, diag));
+    return ++self->look_count == LOOKS ? file_check_flush(self, diag) : OK;
+}
+
 status file_check_add(struct file_check *self, struct str path, int64_t size, struct diag *diag)
 {
-    if (!file_check_is_new(self, path) && self->skips_seen)
-        return OK;
-    TRY(TEXT_COPY(&self->look_arena, path, path, diag));
-    self->looks[self->look_count++] = (struct file_look){.path = path, .size = size};
-    return self->look_count == LOOKS ? file_check_flush(self, diag) : OK;
+    return add_look(self, &(struct file_look){.path = path, .size = size}, diag);
 }
 
 /* --- manifests and lists --- */
@@ -149,43 +275,120 @@ static status read_file(const struct file_check *self, struct str path, struct a
     return out->size > 0 ? OK : FAIL(why, CORRUPT, "it is empty");
 }
 
+static status read_manifest(const struct file_check *self, struct manifest_read *read)
+{
+    struct file_look *look = &read->look;
+    struct str location;
+    TRY(read_file(self, look->path, &read->arena, &look->why, &read->bytes));
+    TRY(remote_table_file(self->table, &read->arena, look->path, &look->why, &location));
+    return date_file(self, look, location, &read->arena);
+}
+
+static status read_one(void *context, size_t index, struct diag *diag)
+{
+    const struct file_check *self = context;
+    struct manifest_read *read = &self->reads[index];
+    const struct manifest_file *line = read->line;
+    read->look = (struct file_look){
+        .path = line->path,
+        .commit = late_writes_commit(&self->late, line->snapshot_id, line->sequence_number)};
+    read->look.result = read_manifest(self, read);
+    return worker_task_check(self->task, diag);
+}
+
+status file_check_read_ahead(struct file_check *self, const struct manifest_file *lines,
+                             size_t count, struct diag *diag)
+{
+    uint64_t room = self->task->memory_bytes / 8;
+    if (self->read_at < self->read_count && self->reads[self->read_at].line == lines)
+        return OK;
+    for (size_t i = 0; i < self->read_count; i++)
+        arena_reset(&self->reads[i].arena);
+    self->read_at = self->read_count = 0;
+    for (size_t i = 0; i < u64_min(count, READS); i++) {
+        /* A manifest of unknown length may need all the room. */
+        uint64_t bytes = lines[i].length_bytes > 0 ? (uint64_t)lines[i].length_bytes : room;
+        if (i > 0 && bytes > room)
+            break;
+        room -= u64_min(bytes, room);
+        self->reads[self->read_count++].line = &lines[i];
+    }
+    return parallel_run(self->task->requests, self->read_count, read_one, self, diag);
+}
+
 struct entry_check {
     struct file_check *check;
+    const struct manifest_file *line;
     struct diag *diag;
     uint64_t live;
     status result; /* A failure of the check itself must not count as damage of the manifest. */
 };
 
-static status check_entry(void *context, const struct manifest_entry *entry)
+static status check_entry(struct entry_check *entries, const struct manifest_entry *entry)
 {
-    struct entry_check *entries = context;
+    const struct manifest_file *line = entries->line;
     if (entry->status_of == MANIFEST_DELETED)
         return OK;
     entries->live++;
-    entries->result = file_check_add(entries->check, entry->path, entry->size_bytes, entries->diag);
+    const struct file_look look = {
+        .path = entry->path,
+        .size = entry->size_bytes,
+        .commit = late_writes_commit(
+            &entries->check->late, entry->has_snapshot_id ? entry->snapshot_id : line->snapshot_id,
+            entry->has_file_sequence ? entry->file_sequence_number : line->sequence_number),
+        .claims = {entry->record_count, entry->lower_bounds, entry->upper_bounds},
+        .is_parquet = str_eq_nocase(entry->format, STR("parquet"))};
+    entries->result = add_look(entries->check, &look, entries->diag);
     return entries->result;
+}
+
+/* The looks borrow the manifest's schema, so they are flushed before it is closed. */
+static status check_entries(struct entry_check *entries, struct str bytes, struct diag *why)
+{
+    struct file_check *self = entries->check;
+    struct manifest *manifest = NULL;
+    struct manifest_entry entry;
+    status result = OK;
+    /* A manifest that lacks a field for scans may still have all that a check of sizes needs. */
+    if (self->late.count == 0 ||
+        !is_ok(manifest_open_scan(&self->manifest_arena, bytes, NULL, &manifest)))
+        TRY(manifest_open(&self->manifest_arena, bytes, why, &manifest));
+    for (bool found = true; is_ok(result) && found;) {
+        result = manifest_next(manifest, why, &entry, &found);
+        if (is_ok(result) && found)
+            result = check_entry(entries, &entry);
+    }
+    if (is_ok(entries->result))
+        entries->result = file_check_flush(self, entries->diag);
+    manifest_close(manifest);
+    return result;
 }
 
 status file_check_manifest(struct file_check *self, const struct manifest_file *line,
                            struct diag *diag)
 {
-    struct entry_check entries = {self, diag, 0, OK};
-    struct diag why = {.count = 0};
-    struct str bytes = STR("");
+    struct entry_check entries = {self, line, diag, 0, OK};
+    TRY(file_check_read_ahead(self, line, 1, diag));
+    struct manifest_read *read = &self->reads[self->read_at++];
+    struct file_look *look = &read->look;
     arena_reset(&self->manifest_arena);
     self->manifests++;
-    status read = read_file(self, line->path, &self->manifest_arena, &why, &bytes);
-    if (is_ok(read))
-        read = as_parsed(
-            manifest_each_path(&self->manifest_arena, bytes, check_entry, &entries, &why));
+    if (is_ok(look->result))
+        look->result = as_parsed(check_entries(&entries, read->bytes, &look->why));
     TRY(entries.result);
-    TRY(file_check_flush(self, diag));
+    bool has_counts = line->added_files >= 0 && line->existing_files >= 0;
+    uint64_t counted = (uint64_t)line->added_files + (uint64_t)line->existing_files;
     /* A manifest cut off between blocks still parses, so compare it with its list entry (K2). */
-    if (is_ok(read) && line->added_files >= 0 && line->existing_files >= 0 &&
-        manifest_is_cut(line, bytes, entries.live))
-        read = FAIL(&why, CORRUPT, "has %zu bytes instead of %" PRId64, bytes.size,
-                    line->length_bytes);
-    return file_check_judge(self, line->path, read, &why, diag);
+    if (is_ok(look->result) && has_counts && manifest_is_cut(line, read->bytes, entries.live))
+        look->result = FAIL(&look->why, CORRUPT, "has %zu bytes instead of %" PRId64,
+                            read->bytes.size, line->length_bytes);
+    if (!is_ok(look->result))
+        return file_check_judge(self, line->path, look->result, &look->why, diag);
+    if (look->lateness != LATE_NOT && has_counts && entries.live != counted)
+        look->is_changed =
+            !is_ok(FAIL(&look->why, CORRUPT, "it lists %" PRIu64 " files instead of %" PRIu64,
+                        entries.live, counted));
+    return judge_lateness(self, look, diag);
 }
 
 /* The buffer keeps a failure, which the caller reports. */
@@ -196,6 +399,7 @@ static status keep_line(void *context, const struct manifest_file *line)
                                        .length_bytes = line->length_bytes,
                                        .content = line->content,
                                        .sequence_number = line->sequence_number,
+                                       .snapshot_id = line->snapshot_id,
                                        .added_files = line->added_files,
                                        .existing_files = line->existing_files};
     if (kept.path.data == NULL)

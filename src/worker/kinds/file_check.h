@@ -2,20 +2,23 @@
 #pragma once
 /*
  * file_check.h - finds the files of snapshots that are missing, cut off or unreadable. Manifests
- * are read; of other files only the size is asked for.
+ * are read; of other files only the size is asked for. With `late` it also finds the files that
+ * were written again after their commit.
  *
  * A file that is not there is an answer, which `found` gets. A store that does not answer is a
  * failure.
  */
 #include "base/id_set.h"
 #include "table/iceberg/manifest.h"
-#include "worker/task.h"
+#include "worker/kinds/late_write.h"
 
 /* Its texts are borrowed during the call. */
 struct file_fault {
     struct str path;
     struct str what;
     bool is_lost; /* false: this worker may not or cannot look at the file, which may be whole */
+    bool is_rewritten; /* written after its commit; it is not lost, since it can be read */
+    bool is_unproven;  /* of a rewritten file: only its time shows that */
 };
 
 struct file_check {
@@ -26,11 +29,18 @@ struct file_check {
     bool skips_seen;    /* it does not check those again */
     bool reads_footers; /* of Parquet files, for file_types.h */
     uint64_t manifests, files, bytes;
+    uint64_t late_ms; /* the time of the newest late file, explained or not */
+    /* The caller may open these three. The first two are closed with the check. */
+    struct file_listing listing;
+    struct late_writes late;
+    const struct json *name_mapping;
 
     struct id_set seen;
     struct arena manifest_arena, look_arena;
     struct file_look *looks;
     size_t look_count;
+    struct manifest_read *reads; /* manifests that were read ahead */
+    size_t read_at, read_count;
 };
 
 /* `self` has its task, table and `found`. Close it also after a failure. */
@@ -42,6 +52,10 @@ void file_check_close(struct file_check *self);
 status file_check_list(struct file_check *self, const struct table_snapshot *snapshot,
                        struct arena *arena, struct diag *diag, struct buf *out_lines,
                        bool *out_is_read);
+/* Reads the first of these manifests side by side, unless the next one is read already. The caller
+ * then checks them in this order. */
+status file_check_read_ahead(struct file_check *self, const struct manifest_file *lines,
+                             size_t count, struct diag *diag);
 /* Checks a manifest and its live files. */
 status file_check_manifest(struct file_check *self, const struct manifest_file *line,
                            struct diag *diag);

@@ -4,23 +4,9 @@
  */
 #include "worker/kinds/file_types.h"
 
-#include "table/parquet/cells.h"
+#include "worker/kinds/file_footer.h"
 
-enum { FOOTER_ARENA_BYTES = 256 << 20, MICROSECONDS = 1000000 };
-
-struct source {
-    struct parquet_source base;
-    struct object_store *store;
-    struct str location;
-};
-
-static status read_range(struct parquet_source *base, uint64_t offset, size_t size,
-                         struct arena *arena, struct diag *diag, struct str *out)
-{
-    struct source *self = CONTAINER_OF(base, struct source, base);
-    return self->store->ops->read_range(self->store, self->location, offset, size, arena, diag,
-                                        out);
-}
+enum { MICROSECONDS = 1000000 };
 
 static const char *fault_of(const struct parquet_column *column, bool allows_nanoseconds)
 {
@@ -36,12 +22,11 @@ static const char *fault_of(const struct parquet_column *column, bool allows_nan
 status file_types_check(struct object_store *store, struct str location, uint64_t size_bytes,
                         bool allows_nanoseconds, struct diag *diag)
 {
-    struct source source = {{read_range, size_bytes}, store, location};
     struct parquet_file file;
     struct arena arena;
 
-    arena_init(&arena, allocator_heap(), FOOTER_ARENA_BYTES);
-    status result = parquet_open_source(&source.base, &arena, diag, &file);
+    arena_init(&arena, allocator_heap(), FILE_FOOTER_ARENA_BYTES);
+    status result = file_footer_read(store, location, size_bytes, &arena, diag, &file);
     for (size_t i = 0; is_ok(result) && i < file.column_count; i++) {
         const char *fault = fault_of(&file.columns[i], allows_nanoseconds);
         if (fault != NULL)

@@ -47,7 +47,8 @@ static status found(struct file_check *check, const struct file_fault *fault, st
     repair->unchecked += !fault->is_lost;
     TRY(id_set_add(&repair->faults, hash128(fault->path, 0), diag, &kept, NULL));
     *kept = (struct file_fault){arena_copy(repair->task->arena, fault->path),
-                                arena_copy(repair->task->arena, fault->what), fault->is_lost};
+                                arena_copy(repair->task->arena, fault->what),
+                                .is_lost = fault->is_lost};
     return kept->path.data == NULL || kept->what.data == NULL ? NO_MEMORY(diag) : OK;
 }
 

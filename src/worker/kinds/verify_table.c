@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * verify_table.c - the task verify-table: checks that the files of all branches and tags exist and
- * have their sizes, and that the Delta log can be read. With "all" it checks every snapshot.
+ * verify_table.c - the task verify-table: checks that the files of all branches and tags exist,
+ * have their sizes and were not written after their commit, and that the Delta log can be read.
+ * With "all" it checks every snapshot.
  *
  *   {"warehouse": "lake", "namespace": ["shop"], "table": "orders", "all": false}
  *
@@ -11,6 +12,9 @@
  *     Other snapshots add only the files that were not seen before.
  * V3  A snapshot that has expired meanwhile may have lost its files rightly. Then the task begins
  *     again.
+ * V4  The catalog keeps two facts of a result for the next check: the time up to which late files
+ *     are accepted, and whether lost files may come back (state/catalog/maintenance). That time
+ *     moves on only when no late file was reported.
  */
 #include "base/property.h"
 #include "table/delta/actions.h"
@@ -36,7 +40,7 @@ struct verify {
     struct manifest_walk walk;
     struct str needed_by;   /* what is being checked: "the tag year-end" */
     struct buf damaged_ids; /* int64_t[]: other snapshots that have lost files */
-    uint64_t snapshots, problem_count, damaged;
+    uint64_t snapshots, problem_count, damaged, rewritten, unproven;
     struct problem problems[PROBLEMS_SHOWN];
 };
 
@@ -46,7 +50,9 @@ static status found(struct file_check *check, const struct file_fault *fault, st
     struct arena *arena = verify->task->arena;
     worker_task_log(verify->task, LOG_ERROR, "%.*s: %.*s", STR_ARG(fault->path),
                     STR_ARG(fault->what));
-    verify->damaged += fault->is_lost;
+    verify->damaged += fault->is_lost || fault->is_rewritten;
+    verify->rewritten += fault->is_rewritten;
+    verify->unproven += fault->is_unproven;
     if (verify->problem_count++ >= PROBLEMS_SHOWN)
         return OK;
     struct problem problem = {arena_copy(arena, str_cut(fault->path, TEXT_BYTES_SHOWN)),
@@ -60,12 +66,21 @@ static status found(struct file_check *check, const struct file_fault *fault, st
 
 static void write_result(const struct verify *verify, struct buf *out)
 {
+    uint64_t accepted_ms = u64_max(verify->check.late.accepted_ms,
+                                   verify->rewritten == 0 ? verify->check.late_ms : 0); /* V4 */
     const struct {
         const char *key;
         uint64_t value;
-    } rows[] = {{"snapshots", verify->snapshots},    {"manifests", verify->check.manifests},
-                {"files", verify->check.files},      {"bytes", verify->check.bytes},
-                {"problems", verify->problem_count}, {"damaged", verify->damaged}};
+    } rows[] = {{"snapshots", verify->snapshots},
+                {"manifests", verify->check.manifests},
+                {"files", verify->check.files},
+                {"bytes", verify->check.bytes},
+                {"problems", verify->problem_count},
+                {"damaged", verify->damaged},
+                {"rewritten", verify->rewritten},
+                {"unproven", verify->unproven},
+                {"newest-write-ms", verify->check.late_ms},
+                {"accepted-ms", accepted_ms}};
     struct json_writer w;
     json_writer_init(&w, out);
     jw_object(&w);
@@ -94,6 +109,9 @@ static void take_over(struct verify *verify, const struct json *state)
     (void)json_as_u64(json_get(state, "bytes"), &verify->check.bytes);
     (void)json_as_u64(json_get(state, "problems"), &verify->problem_count);
     (void)json_as_u64(json_get(state, "damaged"), &verify->damaged);
+    (void)json_as_u64(json_get(state, "rewritten"), &verify->rewritten);
+    (void)json_as_u64(json_get(state, "unproven"), &verify->unproven);
+    (void)json_as_u64(json_get(state, "newest-write-ms"), &verify->check.late_ms);
     for (size_t i = 0; i < u64_min(verify->problem_count, PROBLEMS_SHOWN); i++) {
         const struct json *example = json_at(examples, i);
         verify->problems[i] =
@@ -133,6 +151,7 @@ static status check_current(struct verify *verify, struct diag *diag)
     for (size_t i = 0; i < count; i++)
         (void)file_check_is_new(&verify->check, lines[i].path);
     for (size_t i = done; i < count; i++) {
+        TRY(file_check_read_ahead(&verify->check, &lines[i], count - i, diag));
         TRY(file_check_manifest(&verify->check, &lines[i], diag));
         worker_task_progress(verify->task, "verifying", i + 1, count, "manifests");
         if (worker_task_is_checkpoint_due(verify->task))
@@ -166,10 +185,15 @@ static status check_other(struct verify *verify, const struct table_snapshot *sn
     verify->needed_by = name_of(verify->table.metadata, snapshot->id, &verify->list_arena);
     verify->snapshots++;
     TRY(file_check_list(&verify->check, snapshot, &verify->list_arena, diag, &list, &is_read));
-    const struct manifest_file *lines = BUF_ITEMS(list, struct manifest_file);
+    struct manifest_file *lines = BUF_ITEMS(list, struct manifest_file);
+    size_t count = 0;
     for (size_t i = 0; i < BUF_COUNT(list, struct manifest_file); i++)
         if (file_check_is_new(&verify->check, lines[i].path))
-            TRY(file_check_manifest(&verify->check, &lines[i], diag));
+            lines[count++] = lines[i];
+    for (size_t i = 0; i < count; i++) {
+        TRY(file_check_read_ahead(&verify->check, &lines[i], count - i, diag));
+        TRY(file_check_manifest(&verify->check, &lines[i], diag));
+    }
     if (verify->damaged > damaged)
         buf_append(&verify->damaged_ids, &snapshot->id, sizeof(snapshot->id));
     return OK;
@@ -202,6 +226,62 @@ static status confirm_damage(struct verify *verify, struct diag *diag)
     for (size_t i = 0; i < BUF_COUNT(verify->damaged_ids, int64_t); i++)
         if (table_find_snapshot(history, BUF_ITEMS(verify->damaged_ids, int64_t)[i]) == NULL)
             return FAIL(diag, COMMIT_FAILED, "a snapshot has expired while it was being checked");
+    return OK;
+}
+
+/* --- the times of files and commits --- */
+
+/* A catalog of an earlier release has no such facts (V4). */
+static status ask_earlier_checks(struct verify *verify, struct diag *diag)
+{
+    struct worker_task *task = verify->task;
+    const struct remote_table *table = &verify->table;
+    struct late_writes *late = &verify->check.late;
+    struct remote_reply reply;
+    struct str path = remote_object_path(task->remote, task->arena, &table->name, "tables");
+    uint64_t asked_ms = 0;
+    TRY(TEXT_PRINTF(task->arena, path, diag, "/warehouse%.*s%.*s/advice",
+                    STR_ARG(task->remote->prefix), STR_ARG(path)));
+    TRY(remote_manage(task->remote, "GET", path, STR(""), task->arena, diag, &reply));
+    const struct json *facts = json_get(reply.json, "verification");
+    (void)property_as_u64(json_get(task->input, "accept-until-ms"), &asked_ms);
+    late->accepted_ms = json_u64_or(facts, "accepted-ms", 0);
+    late->compares_accepted = verify->is_thorough;
+    late->copied_ms = json_u64_or(facts, "copied-ms", 0);
+    late->explained_ms = json_bool_or(facts, "awaits-restore", false) ? UINT64_MAX : asked_ms;
+    return OK;
+}
+
+static uint64_t files_of(const struct table *table)
+{
+    const struct json *summary = table->current == NULL ? NULL : table->current->summary;
+    uint64_t data = 0, deletes = 0;
+    (void)property_as_u64(json_get(summary, "total-data-files"), &data);
+    (void)property_as_u64(json_get(summary, "total-delete-files"), &deletes);
+    return data + deletes + table->snapshot_count;
+}
+
+static status learn_times(struct verify *verify, struct diag *diag)
+{
+    struct worker_task *task = verify->task;
+    const struct remote_table *table = &verify->table;
+    struct file_check *check = &verify->check;
+    struct str mapping = table_property(table->metadata, FOREIGN_NAME_MAPPING);
+    const struct table *history = table->metadata;
+    if (table->metadata->snapshot_count == 0)
+        return OK;
+    TRY(ask_earlier_checks(verify, diag));
+    if (mapping.data != NULL)
+        (void)is_ok(json_parse_document(task->arena, mapping, NULL, &check->name_mapping));
+    status loaded = remote_table_history(task->remote, table, &verify->list_arena, diag, &history);
+    /* With a history that is too long for this worker, the newest commits date all files. */
+    if (loaded.code != STATUS_NOMEM && loaded.code != STATUS_TOO_LARGE)
+        TRY(loaded);
+    diag_reset(diag);
+    worker_task_progress(task, "listing", 0, 0, "files");
+    TRY(file_listing_open(task, table, files_of(history), diag, &check->listing));
+    TRY(late_writes_open(&check->late, task, table, history, &check->listing, diag));
+    arena_reset(&verify->list_arena);
     return OK;
 }
 
@@ -243,6 +323,7 @@ static status verify_all(struct verify *verify, struct diag *diag)
      * keep such files after a rewrite. */
     verify->check.reads_footers =
         verify->is_thorough && json_get(heads->properties, FOREIGN_NAME_MAPPING) != NULL;
+    TRY(learn_times(verify, diag));
     if (heads->current != NULL)
         TRY(check_current(verify, diag));
     verify->check.reads_footers = false;
@@ -263,6 +344,12 @@ static status verify_all(struct verify *verify, struct diag *diag)
     return OK;
 }
 
+static bool is_gone(status result)
+{
+    return result.code == STATUS_NO_SUCH_TABLE || result.code == STATUS_NO_SUCH_NAMESPACE ||
+           result.code == STATUS_NO_SUCH_WAREHOUSE;
+}
+
 status worker_verify_table(struct worker_task *task, struct diag *diag)
 {
     struct verify verify = {.task = task, .is_thorough = property_flag(task->input, "all", false)};
@@ -273,6 +360,11 @@ status worker_verify_table(struct worker_task *task, struct diag *diag)
     status result = file_check_open(&verify.check, diag);
     if (is_ok(result))
         result = verify_all(&verify, diag);
+    if (is_gone(result) && property_flag(task->input, "if-exists", false)) {
+        diag_reset(diag);
+        buf_str(&task->result, STR("{}"));
+        result = OK;
+    }
     file_check_close(&verify.check);
     remote_table_close(&verify.table);
     arena_deinit(&verify.list_arena);

@@ -5,6 +5,7 @@
  */
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/policy.h"
+#include "state/catalog/table/table.h"
 #include "state/kv/cluster_version.h"
 #include "table_support.h"
 
@@ -268,6 +269,52 @@ static void the_budget_fills_again_over_a_day(void **state)
     task_ends(f, true, "{}");
     f->now_ms += 48 * hour;
     assert_false(compacts(f));
+}
+
+static bool verifies(struct fixture *f)
+{
+    struct maintenance_needs needs;
+    table_change(f, look, &needs);
+    return needs.advice[MAINTENANCE_VERIFY].is_due;
+}
+
+static status check_ends(struct catalog_context *context, void *argument)
+{
+    const struct json *input = NULL, *result = NULL;
+    struct maintenance_needs needs;
+    struct table_header header;
+    TRY(look(context, &needs));
+    TRY(table__header_get(context->view, context->arena, needs.warehouse, needs.table,
+                          context->diag, &header));
+    TRY(json_parse_document(context->arena, STR("{\"namespace\":[\"a\"],\"table\":\"t\"}"),
+                            context->diag, &input));
+    struct str text = arena_printf(context->arena, "{\"table-uuid\":\"%.*s\",\"damaged\":0}",
+                                   STR_ARG(header.uuid));
+    TRY(json_parse_document(context->arena, text, context->diag, &result));
+    const struct maintenance_verified check = {input, result, *(uint64_t *)argument, 0};
+    return catalog_maintenance_verified(context, &check, &(uint64_t){0});
+}
+
+static void a_costly_check_comes_less_often(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t hour = UINT64_C(3600) * 1000;
+    add_files(f, 1, 10);
+    assert_false(verifies(f));
+    f->now_ms += 19 * hour;
+    add_files(f, 1, 10); /* commits do not put it off */
+    assert_false(verifies(f));
+    f->now_ms += 2 * hour;
+    assert_true(verifies(f));
+    assert_false(verifies(f)); /* decided */
+    table_change(f, check_ends, &(uint64_t){10000});
+    f->now_ms += 24 * hour;
+    assert_true(verifies(f));
+    table_change(f, check_ends, &(uint64_t){20001});
+    f->now_ms += 48 * hour;
+    assert_false(verifies(f));
+    f->now_ms += 24 * hour;
+    assert_true(verifies(f));
 }
 
 static void a_table_may_want_none(void **state)
@@ -564,6 +611,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_task_begins_where_the_last_whole_one_ended, setup_budget,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_budget_fills_again_over_a_day, setup_budget, teardown),
+        cmocka_unit_test_setup_teardown(a_costly_check_comes_less_often, setup_budget, teardown),
         cmocka_unit_test_setup_teardown(a_table_without_manifests, setup, teardown),
         cmocka_unit_test_setup_teardown(a_table_may_want_none, setup, teardown),
         cmocka_unit_test_setup_teardown(statistics_follow_the_rows, setup, teardown),

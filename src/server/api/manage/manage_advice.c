@@ -71,6 +71,11 @@ status manage__advice(struct manage_call *call)
     json_writer_init(&w, &call->answer);
     jw_object(&w);
     jw_put_bool(&w, "enabled", !needs.is_off);
+    jw_put_object(&w, "verification");
+    jw_put_u64(&w, "accepted-ms", needs.marks.accepted_ms);
+    jw_put_u64(&w, "copied-ms", needs.marks.copied_ms);
+    jw_put_bool(&w, "awaits-restore", needs.marks.awaits_restore != 0);
+    jw_end(&w);
     jw_put_array(&w, "advice");
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
         const struct maintenance_advice *advice = &needs.advice[kind];

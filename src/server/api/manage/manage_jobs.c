@@ -6,6 +6,7 @@
  * fence.
  */
 #include "server/api/manage/manage_internal.h"
+#include "server/background/damage.h"
 #include "server/background/scheduler/catalog_work.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
@@ -547,7 +548,9 @@ status manage__task_complete(struct manage_call *call, struct jobs_context *cont
     TRY(read_word(call, "result", &word));
     TRY(manage__say(context, word.task, word.fence, json_get(call->body, "log")));
     TRY(charge(call, context, &word));
-    return jobs_complete(context, word.task, word.fence, word.json);
+    TRY(jobs_complete(context, word.task, word.fence, word.json));
+    struct catalog_context catalog = catalog_of(call, context);
+    return damage_keep_result(&catalog, context, word.task);
 }
 
 status manage__task_fail(struct manage_call *call, struct jobs_context *context)

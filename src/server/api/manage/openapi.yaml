@@ -183,6 +183,17 @@ security:
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Validation"}}}}
         default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/safeguards":
+    "get":
+      operationId: "getSafeguards"
+      "tags": ["Warehouses"]
+      summary: "Says whether clients can delete files without tarn, and whether the bucket keeps versions."
+      x-access-rule: "WAREHOUSE_VALIDATE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/SafeguardList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
   "/management/v1/warehouse/{warehouse}/ownership":
     "get":
       operationId: "getOwnership"
@@ -1820,6 +1831,7 @@ components:
       properties:
         enabled: {"type": "boolean", "description": "It is false if automatic maintenance is off for the table."}
         advice: {"type": "array", "items": {"$ref": "#/components/schemas/Advice"}}
+        verification: {"$ref": "#/components/schemas/Verification"}
     AdviceSaving:
       "type": "object"
       description: "What a compaction saves. Money is given only for a cloud's own store."
@@ -3365,6 +3377,23 @@ components:
       required: ["roles"]
       properties:
         "roles": {"type": "array", "items": {"$ref": "#/components/schemas/Role"}}
+    Safeguard:
+      "type": "object"
+      description: "One protection of a warehouse's files."
+      additionalProperties: true
+      required: ["status", "detail"]
+      properties:
+        status: {"type": "string", "x-extensible-enum": ["holds", "missing", "unknown"], "description": "Known values are holds, missing, unknown."}
+        detail: {"type": "string"}
+        "fix": {"type": "string"}
+    SafeguardList:
+      "type": "object"
+      description: "What protects a warehouse's files from clients."
+      additionalProperties: true
+      required: ["bypass", "versions"]
+      properties:
+        bypass: {"allOf": [{"$ref": "#/components/schemas/Safeguard"}], "description": "It holds if clients need no keys that can delete."}
+        versions: {"allOf": [{"$ref": "#/components/schemas/Safeguard"}], "description": "It holds if the bucket keeps deleted files."}
     Saving:
       "type": "object"
       description: "A command that would save money. Its figures are estimates, which the command's dry run confirms."
@@ -3710,6 +3739,14 @@ components:
         "name": {"type": "string"}
         detail: {"type": "string"}
         status: {"type": "string", "x-extensible-enum": ["pass", "warn", "fail", "skip"], "description": "Known values are pass, warn, fail, skip."}
+    Verification:
+      "type": "object"
+      description: "What earlier checks of the table's files have left for the next one."
+      additionalProperties: true
+      required: ["accepted-ms", "awaits-restore"]
+      properties:
+        accepted-ms: {"type": "integer", "format": "int64", "description": "Files that were written again up to this time are accepted. It is 0 if there are none."}
+        awaits-restore: {"type": "boolean", "description": "The last check has found damage, so a file that was written since counts as restored if it agrees with its manifest."}
     Warehouse:
       "type": "object"
       description: "A warehouse."

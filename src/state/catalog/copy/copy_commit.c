@@ -12,6 +12,7 @@
 #include "state/catalog/events/events.h"
 #include "state/catalog/history/window.h"
 #include "state/catalog/lookup.h"
+#include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/retention.h"
 #include "state/catalog/names.h"
 #include "state/catalog/removal/screen.h"
@@ -320,5 +321,7 @@ status catalog_copy_commit(struct catalog_context *context,
         TRY(open_new(&edit, &own, &place, copy->commit));
     }
     TRY(apply(&edit, copy, out));
+    if (found)
+        TRY(maintenance__note_copy(&own, warehouse->id, id));
     return edit.changed ? record(&edit, json_get(copy->commit, "delta"), out) : OK;
 }

@@ -74,7 +74,13 @@ static const struct {
                  MARK("behind", is_behind),
                  MARK("parked", parked),
                  MARK("layout-ms", layout_ms),
-                 MARK("metadata-ms", metadata_ms)};
+                 MARK("metadata-ms", metadata_ms),
+                 MARK("verified-ms", verified_ms),
+                 MARK("verify-requests", verify_requests),
+                 MARK("verify-task", verify_task),
+                 MARK("accepted-ms", accepted_ms),
+                 MARK("copied-ms", copied_ms),
+                 MARK("awaits-restore", awaits_restore)};
 enum { MARKS_BEFORE_VERSION_4 = 8 };
 
 static uint64_t *mark_at(struct maintenance_marks *marks, size_t i)
@@ -380,14 +386,15 @@ status catalog_maintenance_find(struct catalog_context *context, struct str ware
     check_age(&check);
     check_orphans(&check);
     TRY(check_statistics(&check));
+    if (out->is_off) /* work that is skipped now is due when it is on again */
+        out->marks = check.marks;
+    TRY(maintenance__check_verification(&check));
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++) {
         ASSERT(out->advice[kind].why.data != NULL); /* every kind was checked */
         if (out->advice[kind].is_due && check.settings[kind].is_there &&
             kind != MAINTENANCE_COMPACT && out->advice[kind].options.size == 0)
             TRY(write_options(&check, (enum maintenance_kind)kind));
     }
-    if (out->is_off) /* work that is skipped now is due when it is on again */
-        out->marks = check.marks;
     out->has_new_marks = memcmp(&out->marks, &check.marks, sizeof check.marks) != 0;
     return OK;
 }
@@ -406,6 +413,16 @@ status catalog_maintenance_decide(struct catalog_context *context,
             jw_put_u64(&w, marks_row[i].name, *mark_at(&marks, i));
     jw_end(&w);
     return rows__put(context, &key, &row);
+}
+
+status maintenance__read_marks(struct catalog_context *context, struct maintenance_needs *needs)
+{
+    struct check check = {.context = context, .out = needs};
+    const struct json *marks = NULL;
+    TRY(read_row(&check, PART_MAINTENANCE, &marks));
+    read_marks(&check, marks);
+    needs->has_budget = true; /* only what the row has already is written */
+    return OK;
 }
 
 status catalog_maintenance_reopen(struct catalog_context *context, uint32_t warehouse,

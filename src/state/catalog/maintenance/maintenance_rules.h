@@ -18,6 +18,7 @@ enum maintenance_kind {
     MAINTENANCE_TIERS,      /* old data that may move to cheaper storage */
     MAINTENANCE_ORPHANS,    /* files to which no table leads; only if a policy asks for it */
     MAINTENANCE_STATISTICS, /* the table has statistics, and many rows are newer */
+    MAINTENANCE_VERIFY,     /* nobody has checked its files for a while */
     MAINTENANCE_KINDS
 };
 
@@ -64,6 +65,13 @@ struct maintenance_marks {
     /* From cluster version 11 on: of the last cleanup of old metadata files, or when the table was
      * first seen to have some. */
     uint64_t metadata_ms;
+    /* Of verification, from cluster version 17 on. */
+    uint64_t verified_ms;     /* the next check is due some time after this */
+    uint64_t verify_requests; /* that the last check has sent to the store */
+    uint64_t verify_task;     /* the last automatic check that is done */
+    uint64_t accepted_ms;     /* files up to this time of the store may be younger than commits */
+    uint64_t copied_ms;       /* a copy or a standby's round may have written files until then */
+    uint64_t awaits_restore;  /* the last check has found losses, so files may be written again */
 };
 struct maintenance_needs {
     uint32_t warehouse;
@@ -102,6 +110,19 @@ status maintenance__copy(struct catalog_context *context, uint32_t warehouse, ui
  * none. Kinds that come again with time need nothing. The table may be gone. */
 status catalog_maintenance_reopen(struct catalog_context *context, uint32_t warehouse,
                                   uint64_t table, enum maintenance_kind kind);
+/* A task verify-table that is done. */
+struct maintenance_verified {
+    const struct json *input, *result;
+    uint64_t requests; /* that it has sent to the store */
+    uint64_t task;     /* 0 unless automatic maintenance has made it */
+};
+/* maintenance_verify.c: keeps what the next check of the table needs to know. The table may be
+ * gone. `*out_replaced` is the automatic check before this one, or 0. */
+status catalog_maintenance_verified(struct catalog_context *context,
+                                    const struct maintenance_verified *check,
+                                    uint64_t *out_replaced);
+/* maintenance_verify.c: notes that tarn has just copied files into the table. */
+status maintenance__note_copy(struct catalog_context *context, uint32_t warehouse, uint64_t table);
 /* Stores the marks, in the log entry that makes the tasks. */
 status catalog_maintenance_decide(struct catalog_context *context,
                                   const struct maintenance_needs *needs);

@@ -71,6 +71,12 @@ static inline bool maintenance__has_grown(uint64_t now, uint64_t more, uint64_t 
     return grown;
 }
 
+/* Reads the stored marks of the table that `needs` names, for catalog_maintenance_decide. */
+status maintenance__read_marks(struct catalog_context *context, struct maintenance_needs *needs);
+
+/* maintenance_verify.c */
+status maintenance__check_verification(struct check *check);
+
 /* maintenance_compaction.c */
 status maintenance__check_compaction(struct check *check);
 
