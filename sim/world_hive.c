@@ -143,6 +143,13 @@ static void wish_for_leftover(struct world_hive *hive, const struct hive_picture
     bool is_copying = leftover->kind == CATALOG_LEFTOVER_COPYING;
     wish->ticket = leftover->ticket;
     wish->verb = is_copying ? HIVE_TAKE : HIVE_END;
+    for (uint32_t i = 0; i < HIVE_DROPPED_MAX; i++)
+        if (seen->dropped[i] == leftover->table && seen->has_kept_files[i] &&
+            leftover->keeper == 0 && !one_in(hive, is_copying ? 4 : 2)) {
+            *wish = (struct hive_wish){HIVE_UNDROP, wish->mark, .id = leftover->table,
+                                       .ticket = leftover->ticket, .has_copied = true};
+            return;
+        }
     if (is_copying ? one_in(hive, 4)
                    : leftover->kind != CATALOG_LEFTOVER_ABANDONED || one_in(hive, 2))
         return;
@@ -177,10 +184,15 @@ static void wish_for(struct world_hive *hive, const struct hive_picture *seen,
         wish_for_leftover(hive, seen, wish);
     } else if (dropped > 0 && (what < 3 || is_crowded)) {
         wish->verb = is_crowded || what == 0 ? HIVE_EXPIRE : HIVE_UNDROP;
-        wish->id = seen->dropped[below(hive, dropped)];
+        uint32_t at = below(hive, dropped);
+        wish->id = seen->dropped[at];
         wish->name = other_name(hive, seen, wish->name);
+        if (wish->verb == HIVE_UNDROP && seen->has_kept_files[at] && !one_in(hive, 8))
+            wish->verb = HIVE_RETURN;
+        else
+            wish->has_copied = one_in(hive, 2);
     } else if (what == 3 || is_crowded) {
-        wish->verb = HIVE_SWEEP;
+        wish->verb = seen->discards > 0 ? HIVE_DISCARD : HIVE_SWEEP;
     } else if (what == 4) {
         wish->verb = HIVE_FUNCTION;
         wish->old_function = one_in(hive, 2) ? HIVE_FUNCTIONS : below(hive, HIVE_FUNCTIONS);
@@ -219,6 +231,7 @@ void world_hive_turn(struct world *world, struct world_node *node)
         return;
     } else if (!seen.is_set_up) {
         wish.keeps_dropped = !one_in(hive, 6);
+        wish.has_window = !one_in(hive, 4);
     } else {
         wish.name = below(hive, hive->names);
         wish.folder = below(hive, hive->folders);

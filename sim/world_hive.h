@@ -13,6 +13,8 @@
  * H2  After every entry the catalog shows what the model has. So a batch of partitions is all or
  *     nothing. Partitions and statistics follow a rename, end with a drop, return with an undrop,
  *     and never pass to a new table.
+ *     Within the history window every dropped table and partition can be restored, and the files of
+ *     a drop have a place to move to. Afterwards those files have a row that gets them deleted.
  * H3  A command that was acknowledged is in the log once. One that was refused is not in it.
  * H4  The model gives each refusal too, in a state between the question and the answer.
  * H5  When faults are over, every node shows a state of the model with all acknowledged changes.

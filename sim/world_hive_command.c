@@ -5,6 +5,8 @@
 #include "sim/world_hive_internal.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/hive/kept.h"
+#include "state/kv/cluster_version.h"
 
 enum { WAREHOUSE = 1, ROW_MAX = 4096 };
 
@@ -177,7 +179,7 @@ static status force_if_iceberg(struct catalog_context *catalog, struct catalog_r
                                        .name = drop->ident.name};
     TRY(catalog_hive_find(catalog, &table));
     if (table.object == CATALOG_HIVE_ICEBERG) {
-        drop->force = true;
+        drop->force = drop->below_window = true;
         drop->purge = false;
     }
     return OK;
@@ -221,16 +223,19 @@ static status set_up(struct catalog_context *catalog, const struct hive_wish *wi
 {
     /* No jump of a clock ends this time: only HIVE_EXPIRE does. */
     const uint64_t year_ms = UINT64_C(365) * 24 * 3600 * 1000;
-    const struct catalog_warehouse_change change = {.name = STR("lake"),
-                                                    .create = true,
-                                                    .location = STR("file:///lake"),
-                                                    .has_publish = true,
-                                                    .publish = PUBLISH_ASYNC,
-                                                    .has_undrop = true,
-                                                    .undrop_ms = wish->keeps_dropped ? year_ms : 0};
+    struct catalog_warehouse_change change = {.name = STR("lake"),
+                                              .create = true,
+                                              .location = STR("file:///lake"),
+                                              .has_publish = true,
+                                              .publish = PUBLISH_ASYNC,
+                                              .has_undrop = true,
+                                              .undrop_ms = wish->keeps_dropped ? year_ms : 0,
+                                              .history_ms = wish->has_window ? year_ms : 0};
     struct catalog_request database = {.op = CATALOG_NAMESPACE_CREATE};
     struct catalog_response response;
     struct catalog_warehouse warehouse;
+    TRY(cluster_version_reached(catalog->view, CLUSTER_VERSION_0_4_5, catalog->diag,
+                                &change.has_history));
     TRY(catalog_warehouse_change(catalog, &change, &warehouse));
     ASSERT(warehouse.id == WAREHOUSE);
     TRY(json_parse_document(catalog->arena, STR("{\"namespace\":[\"a\"]}"), NULL, &database.body));
@@ -253,6 +258,41 @@ static status step_leftover(struct catalog_context *catalog, const struct hive_w
     return catalog_leftover_reserve(catalog, &warehouse, &leftover);
 }
 
+/* As the management API does it, but the two evaluations are separate commands. */
+static status restore(struct catalog_context *catalog, const struct hive_wish *wish)
+{
+    struct catalog_hive_return plan = {catalog->arena, wish->has_copied ? wish->ticket : wish->mark,
+                                       .has_copied = wish->has_copied};
+    struct catalog_hive hive = {.returning = &plan};
+    struct catalog_ident ident = hive_ident(wish->name), restored;
+    struct catalog_context own = *catalog;
+    struct catalog_warehouse warehouse;
+    if (wish->verb == HIVE_UNDROP && !wish->has_copied)
+        return catalog_undrop(catalog, STR(""), wish->id, &ident, &restored);
+    buf_init(&plan.copies, catalog->arena, SIZE_MAX);
+    buf_init(&plan.origins, catalog->arena, SIZE_MAX);
+    own.hive = &hive;
+    if (wish->verb == HIVE_RETURN)
+        TRY(kv_batch_create(catalog->arena, kv_batch_reader(catalog->batch), catalog->diag,
+                            &own.batch));
+    TRY(catalog_undrop(&own, STR(""), wish->id, &(struct catalog_ident){.name = STR("")},
+                       &restored));
+    if (plan.copies.size == 0)
+        return OK;
+    TRY(catalog_warehouse_by_id(catalog, WAREHOUSE, &warehouse));
+    return catalog_leftover_reserve(catalog, &warehouse,
+                                    BUF_ITEMS(plan.copies, struct catalog_leftover));
+}
+
+static status discard(struct catalog_context *catalog)
+{
+    struct catalog_warehouse warehouse;
+    struct catalog_leftover kept;
+    TRY(catalog_warehouse_by_id(catalog, WAREHOUSE, &warehouse));
+    TRY(catalog_leftover_near(catalog, WAREHOUSE, STR("file:///lake" KEPT_FOLDER), &kept));
+    return kept.folder.size == 0 ? OK : catalog_leftover_end(catalog, &warehouse, &kept, false);
+}
+
 /* The steps are small, so other commands come between those for one table. */
 static status sweep(struct catalog_context *catalog)
 {
@@ -270,7 +310,7 @@ status world_hive_apply(struct command *command, struct command_context *context
     const struct world_operation *operation = command->user;
     const struct hive_wish *wish = &operation->world->hive->attempts[operation->value].wish;
     struct catalog_context *catalog = &context->catalog;
-    struct catalog_ident ident = hive_ident(wish->name), restored;
+    struct catalog_ident ident = hive_ident(wish->name);
     catalog->options = command->options = &hive_options;
     switch (wish->verb) {
     case HIVE_SET_UP: return set_up(catalog, wish);
@@ -287,7 +327,9 @@ status world_hive_apply(struct command *command, struct command_context *context
     case HIVE_FUNCTION: return request(command, context, wish, CATALOG_NAMESPACE_PROPERTIES);
     case HIVE_PROTECT:
         return catalog_protect(catalog, STR(""), CATALOG_OBJECT_TABLE, &ident, wish->protects);
-    case HIVE_UNDROP: return catalog_undrop(catalog, STR(""), wish->id, &ident, &restored);
+    case HIVE_UNDROP:
+    case HIVE_RETURN: return restore(catalog, wish);
+    case HIVE_DISCARD: return discard(catalog);
     case HIVE_EXPIRE: return catalog_dropped_expire(catalog, STR(""), wish->id);
     case HIVE_RESERVE:
     case HIVE_TAKE:

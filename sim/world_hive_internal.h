@@ -14,7 +14,7 @@ enum {
     HIVE_FOLDERS = 5,
     HIVE_PARTITIONS = 4,
     HIVE_FUNCTIONS = 3,
-    HIVE_DROPPED_MAX = 16,
+    HIVE_DROPPED_MAX = 24,
     HIVE_ATTEMPTS_MAX = 1500,
     HIVE_FIRST_MARK = 1000000 /* above all ids, since both serve as tickets of leftovers */
 };
@@ -30,12 +30,15 @@ struct hive_table {
 struct hive_leftover {
     uint32_t ticket; /* 0: there is none */
     uint32_t kind, table;
+    uint32_t keeper; /* the dropped table to which its files move; 0: they are deleted */
 };
 /* All that a reader of the catalog can see. */
 struct hive_picture {
     uint32_t cluster_version, is_set_up;
     struct hive_table named[HIVE_NAMES];
     uint32_t dropped[HIVE_DROPPED_MAX]; /* ids in ascending order, and then zeros */
+    uint32_t has_kept_files[HIVE_DROPPED_MAX];
+    uint32_t discards; /* folders of kept files that are still to be deleted */
     uint32_t functions[HIVE_FUNCTIONS];
     struct hive_leftover leftovers[HIVE_FOLDERS];
 };
@@ -44,11 +47,13 @@ struct hive_model {
     struct hive_dropped {
         struct hive_table table;
         uint32_t name, purges, dropped_ms;
+        uint32_t owner;          /* Not 0: `table` has only the dropped partitions of this table. */
     } dropped[HIVE_DROPPED_MAX]; /* in the order of shown.dropped */
     /* When a Hive table last left its files in the folder; 0: another has come since. */
     uint32_t kept_ms[HIVE_FOLDERS];
     uint32_t now_ms;        /* of the newest entry; only its equality counts */
     uint32_t keeps_dropped; /* the warehouse has an undrop time */
+    uint32_t has_window;    /* and a history window */
 };
 
 enum hive_verb {
@@ -59,7 +64,9 @@ enum hive_verb {
     HIVE_REST_DROP,
     HIVE_PROTECT,
     HIVE_UNDROP,
+    HIVE_RETURN, /* plans a restore, and reserves the folder to which it will copy kept files */
     HIVE_EXPIRE,
+    HIVE_DISCARD, /* ends a leftover of kept files */
     HIVE_FUNCTION,
     HIVE_RESERVE, /* the folder to which a rename will copy files */
     HIVE_TAKE,    /* a leftover, before its files are deleted */
@@ -84,7 +91,8 @@ struct hive_wish {
     /* Sets of partitions. One that is in `removed` and in `added` is redefined. */
     uint32_t removed, added, analyzed;
     bool has_heir; /* the one added partition is the one removed partition under a new name */
-    bool is_managed, protects, keeps_dropped;
+    bool is_managed, protects, keeps_dropped, has_window;
+    bool has_copied; /* A restore under the old name, after HIVE_RETURN or without kept files. */
     bool with_files, forces, knows_hive, checks_version;
 };
 

@@ -31,6 +31,8 @@ static const char *difference(const struct hive_picture *a, const struct hive_pi
     }
     if (!IS_SAME(a->dropped, b->dropped))
         return "the tables that can be restored";
+    if (!IS_SAME(a->has_kept_files, b->has_kept_files) || a->discards != b->discards)
+        return "the files that are kept for a restore";
     if (!IS_SAME(a->leftovers, b->leftovers))
         return "the folders whose files are to be deleted";
     return IS_SAME(*a, *b) ? NULL : "the functions or the warehouse";
@@ -76,6 +78,12 @@ static void count_change(struct world *world, const struct hive_attempt *attempt
     rare[SIM_RARE_WORLD_HIVE_MOVED] += wish->verb == HIVE_MOVE && was_filled;
     rare[SIM_RARE_WORLD_HIVE_RESTORED] +=
         wish->verb == HIVE_UNDROP && is_filled(&after->shown.named[wish->name]);
+    bool has_discarded = after->shown.discards > before->shown.discards;
+    rare[SIM_RARE_WORLD_HIVE_RETURNED] += wish->verb == HIVE_UNDROP && has_discarded;
+    rare[SIM_RARE_WORLD_HIVE_DISCARDED] += wish->verb == HIVE_EXPIRE && has_discarded;
+    for (size_t i = 0; wish->verb == HIVE_UNDROP && before->shown.dropped[i] != 0; i++)
+        rare[SIM_RARE_WORLD_HIVE_PARTITIONS_BACK] +=
+            before->shown.dropped[i] == wish->id && before->dropped[i].owner != 0;
     rare[SIM_RARE_WORLD_HIVE_PURGED] +=
         wish->verb == HIVE_EXPIRE && !IS_SAME(before->shown.leftovers, after->shown.leftovers);
     rare[SIM_RARE_WORLD_HIVE_UNANSWERED] += attempt->is_unknown;
@@ -95,6 +103,8 @@ static void judge_entry(struct world *world, struct hive_attempt *attempt, uint6
     hive_look(world, kv_overlay_reader(hive->rows), &shown);
     /* The catalog chooses the id of a new table. All that counts is that it is new. */
     uint32_t id = shown.named[attempt->wish.name].id;
+    for (size_t i = 0; attempt->wish.verb == HIVE_BATCH && shown.dropped[i] != 0; i++)
+        id = shown.dropped[i]; /* Dropped partitions get one too. */
     struct hive_model *model = next_state(hive);
     model->now_ms = (uint32_t)hlc_ms(stamp);
     int32_t code = hive_model_step(model, &attempt->wish, id);

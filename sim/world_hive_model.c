@@ -7,7 +7,7 @@
 
 /* The cluster versions as docs/reference/hive.md promises them, not as the catalog's constants have
  * them. */
-enum { WITH_TABLES = 8, WITH_LEFTOVERS = 11, WITH_UNDROP = 12 };
+enum { WITH_TABLES = 8, WITH_LEFTOVERS = 11, WITH_UNDROP = 12, WITH_WINDOW = 15, WITH_KEPT = 17 };
 
 /* Whether another table than `id` lies in the folder. */
 static bool is_used(const struct hive_model *model, uint32_t folder, uint32_t id, bool by_iceberg)
@@ -76,7 +76,14 @@ static void purge(struct hive_model *model, const struct hive_table *table, uint
             (struct hive_leftover){table->id, CATALOG_LEFTOVER_DROPPED, table->id};
 }
 
-static void keep_dropped(struct hive_model *model, struct hive_dropped dropped)
+static void move_dropped(struct hive_model *model, size_t to, size_t from)
+{
+    model->shown.dropped[to] = model->shown.dropped[from];
+    model->shown.has_kept_files[to] = model->shown.has_kept_files[from];
+    model->dropped[to] = model->dropped[from];
+}
+
+static void keep_dropped(struct hive_model *model, struct hive_dropped dropped, bool has_kept_files)
 {
     size_t at = HIVE_DROPPED_MAX - 1;
     ASSERT(model->shown.dropped[at] == 0);
@@ -84,11 +91,17 @@ static void keep_dropped(struct hive_model *model, struct hive_dropped dropped)
         uint32_t before = model->shown.dropped[at - 1];
         if (before != 0 && before < dropped.table.id)
             break;
-        model->shown.dropped[at] = before;
-        model->dropped[at] = model->dropped[at - 1];
+        move_dropped(model, at, at - 1);
     }
     model->shown.dropped[at] = dropped.table.id;
+    model->shown.has_kept_files[at] = has_kept_files;
     model->dropped[at] = dropped;
+}
+
+/* Whether what an engine drops now can be brought back. */
+static bool keeps_all(const struct hive_model *model)
+{
+    return model->shown.cluster_version >= WITH_KEPT && (model->keeps_dropped || model->has_window);
 }
 
 static int32_t drop(struct hive_model *model, const struct hive_wish *wish)
@@ -109,16 +122,22 @@ static int32_t drop(struct hive_model *model, const struct hive_wish *wish)
         return STATUS_ILLEGAL_ARGUMENT;
     if (purges && !has_undrop)
         return STATUS_UNSUPPORTED;
+    bool loses_files = deletes_now && !is_used(model, table.folder, table.id, false);
+    bool keeps_files = loses_files && keeps_all(model);
+    bool has_time = model->has_window || (model->keeps_dropped && !wish->forces);
     leave(model, &table, deletes_now,
-          (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_DROPPED, table.id});
-    if (has_undrop && model->keeps_dropped && !wish->forces && !deletes_now)
-        keep_dropped(model, (struct hive_dropped){table, wish->name, purges, model->now_ms});
+          (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_DROPPED, table.id,
+                                 keeps_files ? table.id : 0});
+    if (has_undrop && has_time && loses_files == keeps_files)
+        keep_dropped(model, (struct hive_dropped){table, wish->name, purges, model->now_ms},
+                     keeps_files);
     else if (purges)
         purge(model, &table, model->now_ms);
     return STATUS_OK;
 }
 
-static bool take_dropped(struct hive_model *model, uint32_t id, struct hive_dropped *out)
+static bool take_dropped(struct hive_model *model, uint32_t id, struct hive_dropped *out,
+                         bool *out_has_kept_files)
 {
     size_t at = 0;
     while (at < HIVE_DROPPED_MAX && model->shown.dropped[at] != id)
@@ -126,30 +145,88 @@ static bool take_dropped(struct hive_model *model, uint32_t id, struct hive_drop
     if (at == HIVE_DROPPED_MAX)
         return false;
     *out = model->dropped[at];
-    for (; at + 1 < HIVE_DROPPED_MAX; at++) {
-        model->shown.dropped[at] = model->shown.dropped[at + 1];
-        model->dropped[at] = model->dropped[at + 1];
-    }
-    model->shown.dropped[at] = 0;
+    *out_has_kept_files = model->shown.has_kept_files[at];
+    model->shown.discards += *out_has_kept_files;
+    for (; at + 1 < HIVE_DROPPED_MAX; at++)
+        move_dropped(model, at, at + 1);
+    model->shown.dropped[at] = model->shown.has_kept_files[at] = 0;
     return true;
 }
 
-static int32_t end_drop(struct hive_model *model, const struct hive_wish *wish)
+static int32_t restore_partitions(struct hive_model *model, const struct hive_dropped *dropped)
 {
-    struct hive_dropped dropped;
-    if (!take_dropped(model, wish->id, &dropped))
-        return STATUS_NOT_FOUND;
-    if (wish->verb == HIVE_EXPIRE) {
-        if (dropped.purges)
-            purge(model, &dropped.table, dropped.dropped_ms);
-        return STATUS_OK;
+    struct hive_table *table = model->shown.named;
+    while (table < model->shown.named + HIVE_NAMES && table->id != dropped->owner)
+        table++;
+    if (table == model->shown.named + HIVE_NAMES)
+        return STATUS_NO_SUCH_TABLE;
+    for (uint32_t i = 0; i < HIVE_PARTITIONS; i++) {
+        if (dropped->table.partitions[i] == 0)
+            continue;
+        if (table->partitions[i] != 0)
+            return STATUS_ALREADY_EXISTS;
+        table->partitions[i] = dropped->table.partitions[i];
+        table->statistics[i] = dropped->table.statistics[i];
     }
-    struct hive_table *named = &model->shown.named[wish->name];
-    if (named->id != 0 || !is_free(model, dropped.table.folder, wish->id))
+    table->version++;
+    return STATUS_OK;
+}
+
+static int32_t restore(struct hive_model *model, const struct hive_wish *wish)
+{
+    bool has_old_name = wish->verb == HIVE_RETURN || wish->has_copied, has_kept_files = false;
+    struct hive_dropped dropped;
+    if (!take_dropped(model, wish->id, &dropped, &has_kept_files))
+        return STATUS_NOT_FOUND;
+    if (dropped.owner != 0)
+        return has_old_name ? restore_partitions(model, &dropped) : STATUS_ILLEGAL_ARGUMENT;
+    uint32_t name = has_old_name ? dropped.name : wish->name, folder = dropped.table.folder;
+    struct hive_leftover *copies = &model->shown.leftovers[folder];
+    struct hive_table *named = &model->shown.named[name];
+    /* Under a new name, kept files would get the folder of that name, which no table uses. */
+    if (named->id != 0 ||
+        (has_kept_files ? name == dropped.name && is_used(model, folder, wish->id, false)
+                        : !is_free(model, folder, wish->id)))
         return STATUS_ALREADY_EXISTS;
+    if (has_kept_files && wish->verb == HIVE_UNDROP) {
+        if (!wish->has_copied || copies->ticket != wish->ticket ||
+            copies->kind != CATALOG_LEFTOVER_COPYING)
+            return STATUS_ILLEGAL_ARGUMENT;
+        *copies = (struct hive_leftover){0};
+    }
     *named = dropped.table;
     named->version++;
     model->kept_ms[named->folder] = 0;
+    return STATUS_OK;
+}
+
+/* Its plan is refused for the same reasons as the restore. */
+static int32_t reserve_return(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_model tried = *model;
+    int32_t code = restore(&tried, wish);
+    for (size_t i = 0; code == STATUS_OK && i < HIVE_DROPPED_MAX; i++) {
+        if (model->shown.dropped[i] != wish->id || !model->shown.has_kept_files[i])
+            continue;
+        struct hive_leftover *copies = &model->shown.leftovers[model->dropped[i].table.folder];
+        if (copies->ticket != 0)
+            return STATUS_ILLEGAL_ARGUMENT;
+        *copies = (struct hive_leftover){wish->mark, CATALOG_LEFTOVER_COPYING, wish->id};
+    }
+    return code;
+}
+
+static int32_t expire(struct hive_model *model, const struct hive_wish *wish)
+{
+    struct hive_dropped dropped;
+    bool has_kept_files = false;
+    if (!take_dropped(model, wish->id, &dropped, &has_kept_files))
+        return STATUS_NOT_FOUND;
+    struct hive_leftover *moving = &model->shown.leftovers[dropped.table.folder];
+    if (moving->keeper == wish->id)
+        moving->keeper = 0;
+    if (dropped.purges)
+        purge(model, &dropped.table, dropped.dropped_ms);
     return STATUS_OK;
 }
 
@@ -182,13 +259,17 @@ static int32_t move(struct hive_model *model, const struct hive_wish *wish)
     return STATUS_OK;
 }
 
-static int32_t batch(struct hive_model *model, const struct hive_wish *wish)
+static int32_t batch(struct hive_model *model, const struct hive_wish *wish, uint32_t new_id)
 {
     struct hive_table *table = &model->shown.named[wish->name];
+    struct hive_dropped lost = {{new_id}, .owner = table->id};
+    bool loses = (wish->removed & ~wish->added) != 0 && !wish->has_heir;
     uint32_t inherited = 0;
     if (table->folder != wish->seen.folder ||
         (wish->checks_version && table->version != wish->seen.version))
         return STATUS_COMMIT_FAILED;
+    if (loses && table->is_protected)
+        return STATUS_PROTECTED;
     for (uint32_t i = 0; i < HIVE_PARTITIONS; i++) {
         bool is_removed = hive_has(wish->removed, i), is_added = hive_has(wish->added, i);
         if (!is_removed && !is_added)
@@ -196,12 +277,15 @@ static int32_t batch(struct hive_model *model, const struct hive_wish *wish)
         if ((table->partitions[i] != 0) != is_removed ||
             (!is_removed && model->shown.leftovers[table->folder].ticket != 0))
             return STATUS_COMMIT_FAILED;
-        table->partitions[i] = is_added ? wish->mark : 0;
         if (!is_added) {
-            inherited = table->statistics[i];
+            lost.table.partitions[i] = table->partitions[i];
+            lost.table.statistics[i] = inherited = table->statistics[i];
             table->statistics[i] = 0;
         }
+        table->partitions[i] = is_added ? wish->mark : 0;
     }
+    if (loses && keeps_all(model))
+        keep_dropped(model, lost, false);
     if (wish->has_heir)
         table->statistics[__builtin_ctz(wish->added)] = inherited;
     table->version++;
@@ -277,6 +361,7 @@ static int32_t set_up(struct hive_model *model, const struct hive_wish *wish)
         return STATUS_ALREADY_EXISTS;
     model->shown.is_set_up = true;
     model->keeps_dropped = wish->keeps_dropped;
+    model->has_window = wish->has_window && model->shown.cluster_version >= WITH_WINDOW;
     return STATUS_OK;
 }
 
@@ -293,8 +378,10 @@ int32_t hive_model_step(struct hive_model *model, const struct hive_wish *wish, 
     case HIVE_REST_RENAME: return is_visible ? rename_table(model, wish) : STATUS_NO_SUCH_TABLE;
     case HIVE_REST_DROP: return is_visible ? drop(model, wish) : STATUS_NO_SUCH_TABLE;
     case HIVE_PROTECT: return protect(model, wish);
-    case HIVE_UNDROP:
-    case HIVE_EXPIRE: return end_drop(model, wish);
+    case HIVE_UNDROP: return restore(model, wish);
+    case HIVE_RETURN: return reserve_return(model, wish);
+    case HIVE_EXPIRE: return expire(model, wish);
+    case HIVE_DISCARD: model->shown.discards -= model->shown.discards > 0; break;
     case HIVE_FUNCTION: return change_function(model, wish);
     case HIVE_RESERVE:
     case HIVE_TAKE:
@@ -307,7 +394,7 @@ int32_t hive_model_step(struct hive_model *model, const struct hive_wish *wish, 
         return table->mark == wish->seen.mark && table->folder == wish->seen.folder
                    ? drop(model, wish)
                    : STATUS_COMMIT_FAILED;
-    case HIVE_BATCH: return batch(model, wish);
+    case HIVE_BATCH: return batch(model, wish, new_id);
     case HIVE_STATISTICS: return analyze(model, wish);
     }
     return STATUS_OK;

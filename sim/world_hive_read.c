@@ -5,6 +5,7 @@
 #include "sim/world_hive_internal.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/hive/kept.h"
 #include "state/kv/cluster_version.h"
 
 static status find_folder(struct catalog_context *context, struct str location, uint32_t *out)
@@ -111,6 +112,29 @@ static status read_functions(struct catalog_context *context, uint32_t warehouse
     return OK;
 }
 
+static status read_leftovers(struct catalog_context *context, uint32_t warehouse,
+                             struct hive_picture *out)
+{
+    struct buf all;
+    buf_init(&all, context->arena, SIZE_MAX);
+    TRY(catalog_leftover_list(context, warehouse, STR(""), SIZE_MAX, &all));
+    for (size_t i = 0; i < BUF_COUNT(all, struct catalog_leftover); i++) {
+        const struct catalog_leftover *left = &BUF_ITEMS(all, struct catalog_leftover)[i];
+        struct str kept;
+        uint64_t keeper = 0;
+        uint32_t folder = 0;
+        if (left->kind == CATALOG_LEFTOVER_DISCARDED) {
+            out->discards++;
+            continue;
+        }
+        TRY(find_folder(context, left->folder, &folder));
+        TRY(catalog_kept_destination(context, left, &kept, &keeper));
+        out->leftovers[folder] = (struct hive_leftover){
+            (uint32_t)left->ticket, (uint32_t)left->kind, (uint32_t)left->table, (uint32_t)keeper};
+    }
+    return OK;
+}
+
 static status read_all(struct catalog_context *context, struct hive_picture *out)
 {
     struct catalog_warehouse *all = NULL;
@@ -123,17 +147,13 @@ static status read_all(struct catalog_context *context, struct hive_picture *out
         return OK;
     for (uint32_t i = 0; i < HIVE_NAMES; i++)
         TRY(read_table(context, all->id, i, &out->named[i]));
-    for (uint32_t i = 0; i < HIVE_FOLDERS; i++) {
-        struct catalog_leftover left;
-        TRY(catalog_leftover_near(context, all->id, hive_folder(i), &left));
-        if (left.folder.size > 0)
-            out->leftovers[i] = (struct hive_leftover){(uint32_t)left.ticket, (uint32_t)left.kind,
-                                                       (uint32_t)left.table};
-    }
+    TRY(read_leftovers(context, all->id, out));
     TRY(catalog_dropped_list(context->view, context->arena, all->id, 0, HIVE_DROPPED_MAX,
                              context->diag, &dropped, &count));
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         out->dropped[i] = (uint32_t)dropped[i].id;
+        out->has_kept_files[i] = dropped[i].hive.kept.size > 0;
+    }
     return read_functions(context, all->id, out);
 }
 

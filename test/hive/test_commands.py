@@ -88,6 +88,6 @@ def test_dropped_tables():
         hive = door.client(lake.hive_port)
         undrop_and_purge(lake, hive)
         spare_a_folder_that_was_used_since(lake, hive)
-        hive.create_table(door.table("final"))
-        hive.drop_table("ns", "final", True)
-        assert not dropped(lake, "final")
+        hive.create_table(door.table("forced"))
+        lake.tarn("table", "drop", "ns.forced", "--force", "--yes")
+        assert dropped(lake, "forced"), "force does not go below the history window"

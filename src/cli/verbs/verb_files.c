@@ -105,6 +105,9 @@ static struct str cause_text(struct cli *cli, const struct json *cause)
         buf_printf(&text, " of %.*s", STR_ARG(table));
     if (json_u64_or(cause, "task", 0) != 0)
         buf_printf(&text, " (task %" PRIu64 ")", json_u64_or(cause, "task", 0));
+    if (json_u64_or(cause, "kept-for", 0) != 0)
+        buf_printf(&text, ", which has moved the file to _tarn/kept/%" PRIu64,
+                   json_u64_or(cause, "kept-for", 0));
     if (by.size > 0)
         buf_printf(&text, ", by %.*s", STR_ARG(by));
     if (json_u64_or(cause, "decided-ms", 0) != 0)

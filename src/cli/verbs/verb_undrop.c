@@ -54,13 +54,31 @@ static struct str until_of(const struct dropped_call *self, const struct json *d
 
 /* --- list, restore --- */
 
+/* For example: "partitions" and "shop.orders/day=1 and 2 more". */
+static void name_hive_loss(struct cli *cli, const struct json *hive, struct str *ret_type,
+                           struct str *ret_name)
+{
+    struct str lost = json_text(hive, "lost");
+    uint64_t count = json_u64_or(hive, "partitions", 0);
+    if (lost.size > 0 && !str_is(lost, "table"))
+        *ret_type = str_is(lost, "rows") ? STR("truncation") : lost;
+    if (count > 0)
+        *ret_name = arena_printf(cli->arena, "%.*s/%.*s", STR_ARG(*ret_name),
+                                 STR_ARG(json_text(hive, "first-partition")));
+    if (count > 1)
+        *ret_name = arena_printf(cli->arena, "%.*s and %" PRIu64 " more", STR_ARG(*ret_name),
+                                 count - 1);
+}
+
 static int dropped_row(void *context, const struct json *dropped)
 {
     struct dropped_call *self = context;
     bool is_snapshots = json_bool_or(dropped, "expired-snapshots", false);
+    struct str type = is_snapshots ? STR("snapshots") : json_text(dropped, "type");
+    struct str name = name_of(self, dropped);
+    name_hive_loss(self->cli, json_get(dropped, "hive"), &type, &name);
     const struct str cells[] = {
-        json_text(dropped, "id"), is_snapshots ? STR("snapshots") : json_text(dropped, "type"),
-        name_of(self, dropped),   json_text(dropped, "deleted-at"),
+        json_text(dropped, "id"), type, name, json_text(dropped, "deleted-at"),
         until_of(self, dropped),  json_bool_or(dropped, "purge", false) ? STR("yes") : STR("no")};
     print_table_row(&self->table, cells);
     return CLI_OK;
@@ -86,6 +104,7 @@ static int send_target(struct dropped_call *self, const char *rest)
     struct diag diag = {.count = 0};
     struct name name = {.count = 0};
     struct json_writer w;
+    struct reply reply;
     struct buf body;
     if (cli->args->word_count > 1) {
         status parsed = name_parse_object(cli->arena, str_from(cli->args->words[1]), &diag, &name);
@@ -103,7 +122,10 @@ static int send_target(struct dropped_call *self, const char *rest)
     jw_end(&w);
     jw_end(&w);
     jw_end(&w);
-    return client_change(cli, "POST", STR(""), path_of(self, rest), buf_view(&body));
+    if (cli->dry_run)
+        return CLI_OK;
+    remote_wait_long(&self->client.remote); /* A Hive table's files come back before the answer. */
+    return client_need(&self->client, "POST", path_of(self, rest), buf_view(&body), &reply);
 }
 
 int cli_undrop_restore(struct cli *cli)

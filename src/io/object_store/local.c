@@ -524,6 +524,34 @@ static status local_compose(struct object_store *self, struct str location,
     return put_any(self, location, true, &(struct contents){.parts = parts, .count = count}, diag);
 }
 
+/* Whatever keeps the kernel from linking, a copy either succeeds or tells the reason. */
+static status local_link(struct object_store *self, struct str location,
+                         const struct object_part *whole, struct diag *diag)
+{
+    char from_path[PATH_MAX_BYTES], to_path[PATH_MAX_BYTES];
+    const char *to_name = to_path;
+    struct stat source, target;
+    TRY(relative(of(self), whole->source, diag, from_path));
+    TRY(relative(of(self), location, diag, to_path));
+    char *slash = strrchr(from_path, '/');
+    const char *from_name = slash != NULL ? slash + 1 : from_path;
+    if (slash != NULL)
+        *slash = '\0';
+    int from = open_beneath(of(self), slash != NULL ? from_path : ".", O_PATH | O_DIRECTORY);
+    int to = open_parent(of(self), to_path, &to_name);
+    bool is_linked = from >= 0 && to >= 0 &&
+                     fstatat(from, from_name, &source, AT_SYMLINK_NOFOLLOW) == 0 &&
+                     S_ISREG(source.st_mode) &&
+                     (linkat(from, from_name, to, to_name, 0) == 0 ||
+                      (fstatat(to, to_name, &target, AT_SYMLINK_NOFOLLOW) == 0 &&
+                       source.st_dev == target.st_dev && source.st_ino == target.st_ino));
+    if (from >= 0)
+        close(from);
+    if (to >= 0)
+        close(to);
+    return is_linked ? OK : local_compose(self, location, whole, 1, diag);
+}
+
 static status local_copy(struct object_store *self, struct object_copy *copy, struct diag *diag)
 {
     return put_any(self, copy->to, false, &(struct contents){.copy = copy}, diag);
@@ -756,6 +784,7 @@ static const struct object_store_ops local_ops = {.prepare = local_prepare,
                                                   .put = local_put,
                                                   .put_new = local_put_new,
                                                   .compose = local_compose,
+                                                  .link = local_link,
                                                   .copy = local_copy,
                                                   .take = local_take,
                                                   .fetch = local_fetch,

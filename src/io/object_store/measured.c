@@ -223,6 +223,14 @@ static status measured_compose(struct object_store *self, struct str location,
     return end(&m, m.inner->ops->compose(m.inner, location, parts, count, diag));
 }
 
+static status measured_link(struct object_store *self, struct str location,
+                            const struct object_part *whole, struct diag *diag)
+{
+    struct measure m;
+    begin(&m, self, PUT, location);
+    return end(&m, m.inner->ops->link(m.inner, location, whole, diag));
+}
+
 static status measured_copy(struct object_store *self, struct object_copy *copy, struct diag *diag)
 {
     struct measure m;
@@ -316,6 +324,7 @@ void object_store_measure(struct object_store **store, const struct object_measu
                                               .remove_many = measured_remove_many,
                                               .list = measured_list,
                                               .close = measured_close};
+    measured->ops.link = (*store)->ops->link != NULL ? measured_link : NULL;
     measured->ops.look = (*store)->ops->look != NULL ? measured_look : NULL;
     measured->ops.copy = (*store)->ops->copy != NULL ? measured_copy : NULL;
     measured->base = **store;

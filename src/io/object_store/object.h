@@ -110,6 +110,10 @@ struct object_store_ops {
      * the rest passes through some MiB of memory. The sources must not change meanwhile. */
     status (*compose)(struct object_store *self, struct str location,
                       const struct object_part *parts, size_t count, struct diag *diag);
+    /* As `compose` with one whole object, but both names may then be the same file, so that no byte
+     * is copied. For objects that are about to lose their old name. NULL: the storage has no links. */
+    status (*link)(struct object_store *self, struct str location, const struct object_part *whole,
+                   struct diag *diag);
     /* These two serve transfer.h, and may be NULL. `look` reads bytes together with the facts that
      * verify them, in the arena. `copy` is atomic, and replaces an existing object. */
     status (*look)(struct object_store *self, const struct object_look *wanted, struct arena *arena,

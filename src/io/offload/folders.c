@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * folders.c - walks a folder for the leader, and copies its files for a rename.
+ * folders.c - walks a folder for the leader, and copies its files to another one.
  */
 #include "io/offload/folders.h"
 
 #include "io/net/parallel.h"
 #include "io/object_store/parts.h"
+#include "io/object_store/transfer.h"
 #include "io/offload/message.h"
 
 struct walk {
@@ -14,6 +15,9 @@ struct walk {
     struct folder_summary summary;
     const struct object_entry *originals; /* of the batch that is being copied */
     const struct str *copies;
+    struct folder_copying copying;
+    struct transfer transfer;
+    bool is_enough; /* The leader has said so. */
 };
 
 static bool is_marker(const struct object_entry *file)
@@ -70,7 +74,8 @@ static status send_page(struct walk *walk, struct object_page *page, struct aren
     for (size_t i = 0; i < page->count; i++)
         offload_code_entry(&question, &page->entries[i]);
     TRY(offload_ask(walk->work, &question, &answer));
-    if (codec_number(&answer, 0) != 0)
+    walk->is_enough = codec_number(&answer, 0) != 0;
+    if (walk->is_enough)
         page->next = STR("");
     return codec_finish(&answer, walk->work->diag);
 }
@@ -101,15 +106,33 @@ status offload_empty_folder(struct offload_work *work)
 
 /* --- copying --- */
 
+status folder_copying_plan(struct folder_copying copying, struct arena *arena, struct diag *diag,
+                           struct str *out)
+{
+    struct buf bytes;
+    buf_init(&bytes, arena, SIZE_MAX);
+    struct codec plan = codec_writer(&bytes);
+    codec_numbers(&plan, &copying, sizeof(copying));
+    *out = buf_view(&bytes);
+    return codec_finish(&plan, diag);
+}
+
 static status copy_file(void *user, size_t index, struct diag *diag)
 {
-    const struct walk *walk = user;
+    struct walk *walk = user;
     struct object_store *store = walk->work->store;
     const struct object_part whole = {walk->originals[index].location, 0,
                                       walk->originals[index].bytes};
     struct object_text nothing = object_text(STR(""));
-    return whole.size == 0 ? store->ops->put_new(store, walk->copies[index], &nothing.base, diag)
-                           : store->ops->compose(store, walk->copies[index], &whole, 1, diag);
+    struct str copy = walk->copies[index];
+    uint64_t way = walk->copying.way;
+    if (way != FOLDER_RENAME && store->ops->link != NULL)
+        return store->ops->link(store, copy, &whole, diag);
+    if (whole.size == 0)
+        return store->ops->put_new(store, copy, &nothing.base, diag);
+    if (way == FOLDER_KEEP || way == FOLDER_RETURN)
+        return transfer_object(&walk->transfer, whole.source, copy, whole.size, diag);
+    return store->ops->compose(store, copy, &whole, 1, diag);
 }
 
 static status copy_page(void *user, struct object_page *page, struct arena *arena)
@@ -120,6 +143,9 @@ static status copy_page(void *user, struct object_page *page, struct arena *aren
     sum_up(walk, page);
     if (page->count == 0)
         return OK;
+    /* Only a rename has counted its files beforehand. */
+    if (walk->copying.way != FOLDER_RENAME && work->store->ops->link == NULL)
+        TRY(work->host->go_on(work, page->count * OFFLOAD_REQUEST_WEIGHT, work->diag));
     TRY(ALLOCATE(arena, copies, page->count, work->diag));
     for (size_t i = 0; i < page->count; i++)
         TRY(TEXT_PRINTF(arena, copies[i], work->diag, "%.*s%.*s", STR_ARG(work->folder),
@@ -138,6 +164,26 @@ static status copy_page(void *user, struct object_page *page, struct arena *aren
     return work->store->ops->sync(work->store, copies, page->count, work->diag);
 }
 
+static status keep_page(void *user, struct object_page *page, struct arena *arena)
+{
+    struct walk *walk = user;
+    struct object_page old = {.count = 0};
+    if (page->count == 0)
+        return OK;
+    /* Without this question, the page could have the files of the folder's next table. */
+    TRY(send_page(walk, &old, arena));
+    if (walk->is_enough) {
+        page->next = STR("");
+        return OK;
+    }
+    TRY(ALLOCATE(arena, old.entries, page->count, walk->work->diag));
+    for (size_t i = 0; i < page->count; i++)
+        if (page->entries[i].modified_ms <= walk->copying.newest_ms)
+            old.entries[old.count++] = page->entries[i];
+    TRY(copy_page(walk, &old, arena));
+    return send_page(walk, page, arena);
+}
+
 static status count_copies(void *user, struct object_page *page, struct arena *arena)
 {
     struct walk *walk = user;
@@ -151,7 +197,11 @@ status offload_copy_folder(struct offload_work *work)
 {
     struct walk walk = {work, .summary.oldest_ms = UINT64_MAX};
     ASSERT(work->threads > 0);
-    TRY(offload_each_page(work, work->source, copy_page, &walk));
+    codec_numbers(&work->plan, &walk.copying, sizeof(walk.copying));
+    TRY(codec_finish(&work->plan, work->diag));
+    walk.transfer.from = walk.transfer.to = work->store;
+    TRY(offload_each_page(work, work->source,
+                          walk.copying.way == FOLDER_KEEP ? keep_page : copy_page, &walk));
     /* An earlier attempt may have copied a file that a writer has deleted since. */
     TRY(offload_each_page(work, work->folder, count_copies, &walk));
     codec_numbers(&work->result, &walk.summary, sizeof(walk.summary));

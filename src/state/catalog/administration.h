@@ -90,6 +90,15 @@ status catalog_warehouse_is_clearing(struct catalog_context *context, uint32_t w
 
 /* --- dropped objects that can be restored (undrop.c) --- */
 
+/* What a dropped Hive object has besides (hive/kept.h). */
+struct catalog_dropped_hive {
+    uint64_t table;       /* Not 0: the object is no table, but partitions or rows of this one. */
+    bool is_truncation;   /* The partitions have stayed, and only their files are gone. */
+    uint64_t partitions;  /* how many */
+    struct str partition; /* the name of the first one */
+    struct str kept;      /* the folder to which its files move; empty: they stay where they are */
+    uint64_t files;       /* At least so many have arrived there. */
+};
 struct catalog_dropped {
     uint32_t warehouse;
     uint64_t id;
@@ -100,6 +109,7 @@ struct catalog_dropped {
     struct catalog_ident ident;
     uint64_t dropped_ms;
     uint64_t expires_ms;
+    struct catalog_dropped_hive hive;
 };
 /* Up to `max` dropped objects with an id above `after`, ordered by id, in the arena. */
 status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_t warehouse,

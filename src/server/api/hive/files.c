@@ -2,12 +2,13 @@
 /*
  * files.c - changes that delete or move the files of a managed table or partition.
  *
- * A drop looks at the folder, and commits with a leftover (state/catalog/hive/leftovers.h). A move
+ * A drop looks at its folders, and commits with leftovers (state/catalog/hive/leftovers.h). A move
  * reserves the new folder, copies the files, and commits with a leftover for the old folder. Then
  * the call finishes its leftovers. After a crash at any step the table has all its files at the
  * place that the catalog names, and the leader deletes the others.
  */
 #include "io/env/thread.h"
+#include "io/net/parallel.h"
 #include "server/api/hive/hive_call.h"
 #include "server/background/offload/copy_guard.h"
 
@@ -32,29 +33,106 @@ status hive__check_gate(struct hive_call *self, struct str location)
     return hive__resume(self, gate_check(self->call.api->gate, &order, self->diag));
 }
 
+/* With `keeps_only` it stops at a leftover whose files nobody can restore. */
+static status clear(struct hive_call *self, struct str location, enum hive_finish how,
+                    bool keeps_only)
+{
+    struct str place = hive__place(self, location);
+
+    while (place.data != NULL) {
+        struct catalog_leftover there;
+        TRY(catalog_leftover_near(&self->context, self->warehouse.id, place, &there));
+        if (there.folder.size == 0 || (keeps_only && there.dropped == 0))
+            break;
+        hive__pause(self);
+        TRY(hive__resume(self,
+                         hive_leftovers_finish_one(self->call.api->hive_leftovers, &self->warehouse,
+                                                   &there, how, self->diag)));
+    }
+    return OK;
+}
+
 status hive__plan_drop(struct hive_call *self, struct str location, bool is_partition,
                        struct catalog_leftover *out)
 {
-    struct hive_walk walk = {NULL};
-
-    TRY(describe(self, CATALOG_LEFTOVER_DROPPED, location, is_partition, out));
-    TRY(hive__walk(self, out->folder, &walk));
-    out->newest_ms = walk.found.newest_ms;
-    return OK;
+    /* Files that are on their way for an earlier drop must not be kept for this one. */
+    TRY(clear(self, location, HIVE_FINISH, true));
+    return describe(self, CATALOG_LEFTOVER_DROPPED, location, is_partition, out);
 }
 
 status hive__plan_truncation(struct hive_call *self, struct str location,
                              struct catalog_leftover *out)
 {
-    TRY(describe(self, CATALOG_LEFTOVER_TRUNCATED, location, true, out));
-    struct hive_walk walk = {hive__find_holder, hive_leftovers_order(out)};
-    TRY(hive__walk(self, out->folder, &walk));
-    out->newest_ms = walk.found.newest_ms;
-    if (walk.holder.size == 0)
+    return describe(self, CATALOG_LEFTOVER_TRUNCATED, location, true, out);
+}
+
+/* The look at one folder of a drop or a truncation. Several threads each have one. */
+struct look {
+    struct offload_order work;
+    const struct hive_call *call;
+    struct catalog_leftover *leftover;
+};
+
+static status refuse_needed(struct offload_order *work, struct codec *question, struct diag *diag,
+                            struct codec *out)
+{
+    const struct look *look = CONTAINER_OF(work, struct look, work);
+    const struct gate_order order = hive_leftovers_order(look->leftover);
+    struct str *files = NULL, holder = STR("");
+    struct object_page page;
+    size_t count = 0;
+
+    TRY(folder_page_read(question, work->folder, diag, &page));
+    TRY(ALLOCATE(question->arena, files, page.count + 1, diag));
+    for (size_t i = 0; i < page.count; i++)
+        if (!str_ends(page.entries[i].location, STR("/")))
+            files[count++] = page.entries[i].location;
+    if (count > 0)
+        TRY(gate_find_holder(look->call->call.api->gate, &order, files, count, question->arena,
+                             diag, &holder));
+    (void)codec_number(out, 0);
+    if (holder.size == 0)
         return OK;
-    return FAIL(self->diag, INVALID,
+    return FAIL(diag, INVALID,
                 "Nothing was truncated, since another table needs some of the files in %.*s",
-                STR_ARG(str_cut(out->folder, 200)));
+                STR_ARG(str_cut(work->folder, 200)));
+}
+
+static status look_at_one(void *user, size_t index, struct diag *diag)
+{
+    enum { RESULT_BYTES = 1 << 20 };
+    struct look look = *(const struct look *)user;
+    struct folder_summary found = {.file_count = 0};
+    struct codec summary;
+    struct arena arena;
+
+    look.leftover += index;
+    look.work.folder = look.leftover->folder;
+    arena_init(&arena, allocator_heap(), RESULT_BYTES);
+    status result = offload_run(look.call->call.api->offload, &look.work, &arena, diag, &summary);
+    if (is_ok(result)) {
+        codec_numbers(&summary, &found, sizeof(found));
+        result = codec_finish(&summary, diag);
+    }
+    arena_deinit(&arena);
+    look.leftover->newest_ms = found.newest_ms;
+    return result;
+}
+
+/* Notes how new the files are, so that those of a later table can be told from them. */
+static status look_at_all(struct hive_call *self, struct catalog_leftover *all, size_t count)
+{
+    const struct catalog_ident table = {&self->table.database, 1, self->table.name};
+    bool truncates = all->kind == CATALOG_LEFTOVER_TRUNCATED;
+    struct look look = {{JOBS_KIND_LIST, &self->warehouse, .plan = folder_plan(truncates),
+                         .table = &table, .is_requested = true, .user = self->access.user,
+                         .answer = truncates ? refuse_needed : NULL},
+                        self,
+                        all};
+
+    hive__pause(self);
+    return hive__resume(self,
+                        parallel_run(HIVE_FOLDERS_AT_ONCE, count, look_at_one, &look, self->diag));
 }
 
 /* The change has happened, so a failure must not make the call run again, nor be sent on. */
@@ -83,9 +161,11 @@ static status begin_turn(struct hive_call *self, uint64_t table, struct hive_tur
 }
 
 status hive__submit_drop(struct hive_call *self, const struct catalog_request *request,
-                         const struct catalog_leftover *all, size_t count)
+                         struct catalog_leftover *all, size_t count)
 {
     struct hive_turn turn;
+
+    TRY(look_at_all(self, all, count));
     status result = begin_turn(self, self->table.id, &turn);
 
     if (is_ok(result))
@@ -96,31 +176,9 @@ status hive__submit_drop(struct hive_call *self, const struct catalog_request *r
     return result;
 }
 
-static status clear(struct hive_call *self, struct str location, enum hive_finish how)
-{
-    struct hive_leftovers *leftovers = self->call.api->hive_leftovers;
-    struct str place = hive__place(self, location);
-
-    while (place.data != NULL) {
-        struct catalog_leftover there;
-        struct hive_turn turn;
-        TRY(catalog_leftover_near(&self->context, self->warehouse.id, place, &there));
-        if (there.folder.size == 0)
-            break;
-        turn = (struct hive_turn){self->warehouse.id, there.table};
-        hive__pause(self);
-        hive_leftovers_begin_turn(leftovers, &turn);
-        status result =
-            hive_leftovers_finish(leftovers, &self->warehouse, &there, 1, how, self->diag);
-        hive_leftovers_end_turn(leftovers, &turn);
-        TRY(hive__resume(self, result));
-    }
-    return OK;
-}
-
 status hive__clear(struct hive_call *self, struct str location)
 {
-    return clear(self, location, HIVE_FINISH_FOR_NEW_OWNER);
+    return clear(self, location, HIVE_FINISH_FOR_NEW_OWNER, false);
 }
 
 /* --- moves --- */
@@ -201,7 +259,7 @@ static status move(struct hive_call *self, const struct catalog_request *request
                      STR_ARG(str_cut(copies->folder, 300)));
     hive__pause(self);
     TRY(hive__resume(self,
-                     hive_leftovers_reserve(leftovers, &self->warehouse, copies, self->diag)));
+                     hive_leftovers_reserve(leftovers, &self->warehouse, copies, 1, self->diag)));
     status result = copy_and_submit(self, request, change, old, seen);
     if (is_ok(result)) {
         hive__make_folder(self, copies->folder);
@@ -240,8 +298,8 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
     self->hive.left = old;
     self->hive.copies = copies;
     TRY(hive__check_gate(self, from));
-    TRY(clear(self, from, HIVE_FINISH));
-    TRY(clear(self, to, HIVE_FINISH));
+    TRY(clear(self, from, HIVE_FINISH, false));
+    TRY(clear(self, to, HIVE_FINISH, false));
     TRY(look_at_source(self, old, &seen));
     status result = begin_turn(self, self->table.id, &turn);
     if (is_ok(result))

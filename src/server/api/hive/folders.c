@@ -148,7 +148,12 @@ status hive__walk(struct hive_call *self, struct str folder, struct hive_walk *w
                                .answer = walk->visit != NULL ? visit_page : NULL};
     arena_init(&arena, allocator_heap(), RESULT_BYTES);
     hive__pause(self);
-    status result = offload_run(self->call.api->offload, &walk->work, &arena, self->diag, &found);
+    status result = OK;
+    if (walk->work.kind == JOBS_KIND_COPY)
+        result = folder_copying_plan((struct folder_copying){FOLDER_RENAME}, &arena, self->diag,
+                                     &walk->work.plan);
+    if (is_ok(result))
+        result = offload_run(self->call.api->offload, &walk->work, &arena, self->diag, &found);
     if (is_ok(result)) {
         codec_numbers(&found, &walk->found, sizeof(walk->found));
         result = codec_finish(&found, self->diag);

@@ -207,9 +207,10 @@ status hive__check_gate(struct hive_call *self, struct str location);
 /* Describes what a drop of self->table, or of its partition at `location`, is to delete. */
 status hive__plan_drop(struct hive_call *self, struct str location, bool is_partition,
                        struct catalog_leftover *out);
-/* Submits a request that has these leftovers, and deletes their files. */
+/* Looks at the folders of these leftovers, submits the request that has them, and takes their files
+ * away. A truncation fails if another table needs one of the files. */
 status hive__submit_drop(struct hive_call *self, const struct catalog_request *request,
-                         const struct catalog_leftover *all, size_t count);
+                         struct catalog_leftover *all, size_t count);
 /* Copies the files to an empty folder, submits the request, and deletes the files at the place
  * that the table does not have then. The caller also needs the privileges for `change`. */
 status hive__submit_move(struct hive_call *self, const struct catalog_request *request,
@@ -217,7 +218,7 @@ status hive__submit_move(struct hive_call *self, const struct catalog_request *r
 /* Finishes the drops and renames that have left files at, in or around the location. */
 status hive__clear(struct hive_call *self, struct str location);
 
-/* Like hive__plan_drop. Fails if another table needs one of the files. */
+/* Like hive__plan_drop. */
 status hive__plan_truncation(struct hive_call *self, struct str location,
                              struct catalog_leftover *out);
 

@@ -55,7 +55,8 @@ static void fail(struct manage_call *call, status result)
 static void send_to_leader(struct http_exchange *exchange)
 {
     const struct manage_call *call = exchange->user;
-    forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API, 0, NULL);
+    forward_exchange(call->api->node, call->api->env, exchange, FORWARD_API,
+                     call->route->rule == RULE_OBJECT_UNDROP ? FORWARD_MAY_TAKE_HOURS : 0, NULL);
 }
 
 /* --- reads and checks --- */
@@ -169,6 +170,8 @@ static void change_answer(struct http_exchange *exchange)
 {
     struct manage_call *call = exchange->user;
     uint64_t wait_ms = call->wait_ms;
+    if (manage__returning_continue(call, respond))
+        return;
     if (call->clearing != 0 && is_ok(call->result)) {
         look_at_clearing(exchange);
         return;

@@ -79,6 +79,7 @@ struct manage_call {
     uint32_t tries;
     uint32_t clearing; /* a warehouse whose drop waits until its dropped objects are removed */
     void *flow;        /* the state of a route that leads its call by itself */
+    struct manage_returning *returning; /* of a restore that needs kept files of Hive tables */
     struct buf answer;
     struct str content_type; /* of the answer; JSON unless the handler changes it */
     int http;
@@ -86,6 +87,16 @@ struct manage_call {
     struct diag diag;
     status result;
 };
+
+/* manage_returning.c: an undrop that needs kept files of Hive tables is evaluated twice, and they
+ * are copied in between. Core thread: these two surround the restores of a request. The end fails
+ * if files must be copied first, so that nothing changes yet. */
+status manage__returning_begin(struct manage_call *call, struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse);
+status manage__returning_end(struct manage_call *call, struct catalog_context *context);
+/* Loop thread, after the first evaluation. True: it goes on with the call, and ends it with
+ * `respond`. */
+bool manage__returning_continue(struct manage_call *call, manage_respond *respond);
 
 /* manage_route.c: whether a path belongs to the management API. */
 bool manage__is_path(struct str path);

@@ -47,6 +47,22 @@ static status write_points(struct manage_call *call, struct json_writer *w,
     return result;
 }
 
+static void write_hive(struct json_writer *w, const struct catalog_dropped_hive *hive)
+{
+    jw_put_object(w, "hive");
+    jw_put_cstr(w, "lost",
+                hive->table == 0      ? "table"
+                : hive->is_truncation ? "rows"
+                                      : "partitions");
+    if (hive->partitions > 0)
+        jw_put_u64(w, "partitions", hive->partitions);
+    jw_put_nonempty(w, "first-partition", hive->partition);
+    jw_put_nonempty(w, "kept-in", hive->kept);
+    if (hive->kept.size > 0)
+        jw_put_u64(w, "kept-files", hive->files);
+    jw_end(w);
+}
+
 static status write_dropped(struct manage_call *call, struct json_writer *w,
                             const struct catalog_dropped *dropped)
 {
@@ -62,6 +78,8 @@ static status write_dropped(struct manage_call *call, struct json_writer *w,
     jw_put_bool(w, "purge", dropped->purge);
     jw_put_bool(w, "expired-snapshots",
                 dropped->is_snapshots); /* not the table itself, but the files of these */
+    if (dropped->is_hive)
+        write_hive(w, &dropped->hive);
     if (!dropped->is_snapshots && !dropped->is_hive)
         TRY(write_points(call, w, dropped));
     jw_end(w);
@@ -181,11 +199,12 @@ status manage__undrop(struct manage_call *call, struct catalog_context *context)
     json_writer_init(&w, &call->answer);
     jw_object(&w);
     jw_put_array(&w, "restored");
+    TRY(manage__returning_begin(call, context, &warehouse));
     while (json_next(&iter, NULL, &target))
         TRY(undrop_one(call, context, &warehouse, target, &w));
     jw_end(&w);
     jw_end(&w);
-    return OK;
+    return manage__returning_end(call, context);
 }
 
 status manage__expire(struct manage_call *call, struct catalog_context *context)

@@ -9,6 +9,8 @@
 
 #include <stdio.h>
 
+enum { COPY_THREADS = 16 }; /* They only wait for the store. */
+
 /* --- the leader as the host --- */
 
 static void stop(struct run *run, int32_t code, const char *why, bool wants_worker)
@@ -113,7 +115,8 @@ static void start_over(struct run *run)
 static status work_anywhere(struct run *run)
 {
     weigh(run, run->order->weight);
-    if (run->order->kind == JOBS_KIND_COPY) /* Its weight is known, and a second start is costly. */
+    /* A second start is costly for a copy, and needless if its weight is known. */
+    if (run->order->kind == JOBS_KIND_COPY && run->order->weight > 0)
         run->is_placed = true;
     status result = work_here(run);
     if (!run->wants_worker)
@@ -163,7 +166,8 @@ status offload_run(struct offload *offload, struct offload_order *order, struct 
                       order,
                       offload_kind_of(order->kind),
                       {&leader, config->env, order->warehouse, NULL, order->folder, order->source,
-                       &run.arena, diag, 1, config->cache},
+                       &run.arena, diag, order->kind == JOBS_KIND_COPY ? COPY_THREADS : 1,
+                       config->cache},
                       offload__now_ns(offload)};
     run.is_placed = must_stay(&run);
     run.checked_ns = run.begun_ns;

@@ -155,7 +155,7 @@ static status is_foreign(const struct delete_batch *batch, struct catalog_contex
     const struct catalog_warehouse *warehouse = batch->referenced->warehouse;
     struct str path = str_from_pos(file, warehouse->location.size);
     *out = !catalog_location_within(file, warehouse->location) ||
-           catalog_location_within(path, STR(MARKER_FOLDER)) ||
+           catalog_location_within(path, STR(MARKER_FOLDER)) != batch->is_of_kept ||
            (batch->folder.size > 0 && !catalog_location_within(file, batch->folder));
     if (*out || batch->folder.size > 0)
         return OK;

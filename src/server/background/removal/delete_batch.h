@@ -21,6 +21,7 @@ struct delete_batch {
      * some. */
     status (*find_needed)(struct delete_batch *self);
     struct str folder; /* of a Hive table, whose files lie there; empty: the job's own folders */
+    bool is_of_kept;   /* `folder` has Hive's kept files, and so lies in tarn's own folder */
     /* For the journal. NULL: the job's rows have it. With `due_ms` the files are only condemned, in
      * the table's folder `condemned_in`. */
     const struct deletion_cause *cause;

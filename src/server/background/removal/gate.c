@@ -99,7 +99,8 @@ struct passage {
 
 static bool is_of_hive(const struct gate_order *order)
 {
-    return order->reason == GATE_HIVE_DROP || order->reason == GATE_HIVE_MOVE;
+    return order->reason == GATE_HIVE_DROP || order->reason == GATE_HIVE_MOVE ||
+           order->reason == GATE_HIVE_KEPT;
 }
 
 static status host_snapshot(struct purge_host *self, struct diag *diag, struct kv_snapshot **out)
@@ -205,6 +206,7 @@ static status passage_open(struct gate *gate, const struct gate_order *order, st
     passage->batch.referenced = &passage->referenced;
     passage->batch.find_needed = find_needed;
     passage->batch.folder = is_of_hive(order) ? order->folder : STR("");
+    passage->batch.is_of_kept = order->reason == GATE_HIVE_KEPT;
     passage->batch.cause = &order->cause;
     passage->batch.is_unrecorded =
         order->reason == GATE_OLD_METADATA || order->reason == GATE_UNUSED_LIST;

@@ -19,7 +19,8 @@ enum gate_reason {
     GATE_AGED_METADATA, /* beyond the table's retention */
     GATE_DELTA_LOG,
     GATE_HIVE_DROP, /* of a table or a partition */
-    GATE_HIVE_MOVE  /* the old files after a rename, or the copies of a rename that has failed */
+    GATE_HIVE_MOVE, /* the old files after a rename, or the copies of a rename that has failed */
+    GATE_HIVE_KEPT  /* the files that were kept for a restore (state/catalog/hive/kept.h) */
 };
 
 struct gate_order {

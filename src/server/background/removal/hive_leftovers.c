@@ -12,14 +12,18 @@
  *     copy or somebody's only one, so it is neither deleted nor given to a table.
  * F6  In a cluster, the thread leaves that row for an hour, because a leader that was cut off may
  *     still deliver a copy. A call that needs the folder ends the row earlier.
+ * F7  The originals of a restore never change, so its copies are never outdated, and F5 does not
+ *     apply. But the originals must outlast them, or F4 could not tell them.
  */
 #include "server/background/removal/hive_leftovers.h"
 
+#include "io/net/parallel.h"
 #include "io/offload/folders.h"
 #include "replica/node/proposal.h"
 #include "server/background/loop.h"
 #include "server/background/offload/copy_guard.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/hive/kept.h"
 
 #include <inttypes.h>
 
@@ -89,6 +93,20 @@ void hive_leftovers_end_turn(struct hive_leftovers *self, struct hive_turn *turn
 
 /* --- one batch of a table's leftovers --- */
 
+/* The work on one leftover. Several threads each have one. */
+struct folder {
+    struct batch *batch;
+    const struct catalog_leftover *leftover;
+    struct diag *diag;
+    struct arena arena, scratch;
+    struct offload_order order;
+    bool is_due;
+    struct str kept;     /* Its files move there. Empty: they are deleted. */
+    uint64_t kept_for;   /* the dropped object that gets them */
+    uint64_t kept_files; /* that are there afterwards */
+    struct gate_outcome outcome;
+};
+
 struct batch {
     struct hive_leftovers *self;
     const struct catalog_warehouse *warehouse;
@@ -99,10 +117,7 @@ struct batch {
     struct object_store *store;
     struct arena arena, scratch;
     struct buf used; /* F3: of struct str */
-    struct catalog_leftover current;
-    bool is_due;
-    bool has_kept_rows; /* in a truncated table */
-    struct gate_outcome outcomes[BATCH_MAX];
+    struct folder *folders;
 };
 
 static bool is_deletion(const struct catalog_leftover *leftover)
@@ -111,55 +126,82 @@ static bool is_deletion(const struct catalog_leftover *leftover)
            leftover->kind == CATALOG_LEFTOVER_TRUNCATED;
 }
 
+struct reserving {
+    const struct catalog_warehouse *warehouse;
+    struct catalog_leftover *copies;
+    size_t count;
+};
+
 static status apply_reserve(struct command *command, struct command_context *context)
 {
-    struct batch *batch = command->user;
+    const struct reserving *reserving = command->user;
 
-    return catalog_leftover_reserve(&context->catalog, batch->warehouse, &batch->current);
+    for (size_t i = 0; i < reserving->count; i++) {
+        struct catalog_leftover row = reserving->copies[i];
+        TRY(catalog_leftover_reserve(&context->catalog, reserving->warehouse, &row));
+        reserving->copies[i].is_stored = row.is_stored;
+    }
+    return OK;
 }
 
 static status apply_take(struct command *command, struct command_context *context)
 {
+    struct folder *folder = command->user;
+
+    return catalog_leftover_take(&context->catalog, folder->leftover, &folder->is_due);
+}
+
+/* It reads the row, since the caller's struct does not say where the files must move. */
+static status apply_begin(struct command *command, struct command_context *context)
+{
     struct batch *batch = command->user;
 
-    return catalog_leftover_take(&context->catalog, &batch->current, &batch->is_due);
+    for (size_t i = 0; i < batch->count; i++) {
+        struct folder *folder = &batch->folders[i];
+        TRY(catalog_leftover_take(&context->catalog, folder->leftover, &folder->is_due));
+        TRY(catalog_kept_destination(&context->catalog, folder->leftover, &folder->kept,
+                                     &folder->kept_for));
+        TRY(TEXT_COPY(&batch->arena, folder->kept, folder->kept, context->catalog.diag));
+        folder->is_due |= !folder->leftover->is_stored;
+    }
+    return OK;
 }
 
 static status apply_end(struct command *command, struct command_context *context)
 {
     struct batch *batch = command->user;
 
-    for (size_t i = 0; i < batch->count; i++)
-        TRY(catalog_leftover_end(&context->catalog, batch->warehouse, &batch->all[i],
-                                 batch->outcomes[i].kept > 0));
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct folder *folder = &batch->folders[i];
+        TRY(catalog_kept_count(&context->catalog, folder->leftover, folder->kept_files));
+        TRY(catalog_leftover_end(&context->catalog, batch->warehouse, folder->leftover,
+                                 folder->outcome.kept > 0 || folder->leftover->had_files));
+    }
     return OK;
 }
 
 static const struct command_operation reserve = {"HIVE_COPY", apply_reserve};
+static const struct command_operation begin = {"HIVE_DELETE", apply_begin};
 static const struct command_operation take = {"HIVE_DELETE", apply_take};
 static const struct command_operation end = {"HIVE_DELETED", apply_end};
 
-static status propose(struct batch *batch, const struct command_operation *operation)
+static status propose(struct hive_leftovers *self, const struct command_operation *operation,
+                      void *user, struct diag *diag)
 {
-    const struct command command = {
-        .operation = operation, .user = batch, .options = batch->self->options};
+    const struct command command = {.operation = operation, .user = user, .options = self->options};
     struct arena arena;
 
     arena_init(&arena, allocator_heap(), ARENA_BYTES);
-    status result = proposal_run(batch->self->node, &command, &arena, batch->diag);
+    status result = proposal_run(self->node, &command, &arena, diag);
     arena_deinit(&arena);
     return result;
 }
 
 status hive_leftovers_reserve(struct hive_leftovers *self,
                               const struct catalog_warehouse *warehouse,
-                              struct catalog_leftover *copies, struct diag *diag)
+                              struct catalog_leftover *copies, size_t count, struct diag *diag)
 {
-    struct batch batch = {self, warehouse, .diag = diag, .current = *copies};
-
-    TRY(propose(&batch, &reserve));
-    *copies = batch.current;
-    return OK;
+    return propose(self, &reserve, &(struct reserving){warehouse, copies, count}, diag);
 }
 
 static bool has_copies(const struct catalog_leftover *leftover)
@@ -170,18 +212,28 @@ static bool has_copies(const struct catalog_leftover *leftover)
 
 struct gate_order hive_leftovers_order(const struct catalog_leftover *leftover)
 {
-    return (struct gate_order){
-        .warehouse = leftover->warehouse,
-        .table = leftover->table,
-        .reason = is_deletion(leftover) ? GATE_HIVE_DROP : GATE_HIVE_MOVE,
-        .folder = leftover->folder,
-        .cause = {is_deletion(leftover) ? DELETION_HIVE_DROP : DELETION_HIVE_MOVE,
-                  .by = leftover->by}};
+    struct gate_order order = {.warehouse = leftover->warehouse,
+                               .table = leftover->table,
+                               .reason = is_deletion(leftover) ? GATE_HIVE_DROP : GATE_HIVE_MOVE,
+                               .folder = leftover->folder,
+                               .cause = {DELETION_HIVE_DROP, .by = leftover->by}};
+
+    if (leftover->kind == CATALOG_LEFTOVER_DISCARDED)
+        order.reason = GATE_HIVE_KEPT;
+    if (order.reason == GATE_HIVE_MOVE)
+        order.cause.reason = DELETION_HIVE_MOVE;
+    return order;
+}
+
+static bool is_of_restore(const struct catalog_leftover *leftover)
+{
+    return has_copies(leftover) && leftover->dropped != 0;
 }
 
 static bool ignores_partitions(const struct catalog_leftover *leftover)
 {
     return leftover->kind == CATALOG_LEFTOVER_TRUNCATED ||
+           leftover->kind == CATALOG_LEFTOVER_DISCARDED || is_of_restore(leftover) ||
            (leftover->kind == CATALOG_LEFTOVER_DROPPED && leftover->top.size == 0);
 }
 
@@ -224,179 +276,213 @@ static status find_used(struct batch *batch)
 /* A newer file may belong to a table or partition that the catalog does not know yet (F2). */
 static bool is_later(const struct catalog_leftover *leftover, const struct object_entry *file)
 {
-    return !has_copies(leftover) && file->modified_ms > leftover->newest_ms;
+    return !has_copies(leftover) && leftover->kind != CATALOG_LEFTOVER_DISCARDED &&
+           file->modified_ms > leftover->newest_ms;
 }
 
-static status may_go(struct batch *batch, const struct object_entry *file, bool *out)
+static status may_go(struct folder *folder, const struct object_entry *file, bool *out)
 {
-    const struct catalog_leftover *leftover = &batch->current;
+    const struct catalog_leftover *leftover = folder->leftover;
+    const struct batch *batch = folder->batch;
     size_t used_count = BUF_COUNT(batch->used, struct str);
     uint64_t bytes = 0;
 
     *out = !is_later(leftover, file);
     for (size_t i = 0; *out && i < used_count && !ignores_partitions(leftover); i++)
         *out = !catalog_hive_overlap(file->location, BUF_ITEMS(batch->used, struct str)[i]);
-    if (!*out || !has_copies(leftover))
+    if (!*out || !has_copies(leftover) || is_of_restore(leftover))
         return OK;
     *out = false;
     struct str original =
-        arena_printf(&batch->scratch, "%.*s%.*s", STR_ARG(leftover->source),
+        arena_printf(&folder->scratch, "%.*s%.*s", STR_ARG(leftover->source),
                      STR_ARG(str_from_pos(file->location, leftover->folder.size)));
     if (original.data == NULL)
-        return NO_MEMORY(batch->diag);
-    status found = batch->store->ops->size(batch->store, original, batch->diag, &bytes);
+        return NO_MEMORY(folder->diag);
+    status found = batch->store->ops->size(batch->store, original, folder->diag, &bytes);
     /* The bytes were compared some time ago, so see that the original is still there (F4). */
     *out = is_ok(found) && bytes == file->bytes;
     if (found.code != STATUS_NOT_FOUND)
         return found;
-    diag_reset(batch->diag);
+    diag_reset(folder->diag);
     return OK;
 }
 
-static status delete_page(struct batch *batch, const struct object_page *page,
-                          struct gate_outcome *outcome)
+static status delete_page(struct folder *folder, const struct object_page *page)
 {
-    const struct gate_order order = hive_leftovers_order(&batch->current);
-    struct str *files = ARENA_ARRAY(&batch->scratch, struct str, page->count + 1);
+    struct gate_order order = hive_leftovers_order(folder->leftover);
+    struct str *files = ARENA_ARRAY(&folder->scratch, struct str, page->count + 1);
     size_t count = 0;
 
     if (files == NULL)
-        return NO_MEMORY(batch->diag);
+        return NO_MEMORY(folder->diag);
     for (size_t i = 0; i < page->count; i++) {
         const struct object_entry *file = &page->entries[i];
         bool goes = false;
-        if (is_deletion(&batch->current) && is_later(&batch->current, file))
+        if (is_deletion(folder->leftover) && is_later(folder->leftover, file))
             continue; /* it is not counted, so that the next table may have it */
-        TRY(may_go(batch, file, &goes));
+        TRY(may_go(folder, file, &goes));
         if (goes)
             files[count++] = file->location;
         else
-            outcome->kept += !str_ends(file->location, STR("/"));
+            folder->outcome.kept += !str_ends(file->location, STR("/"));
     }
-    return count == 0 ? OK
-                      : gate_delete(batch->self->gate, &order, files, count, batch->diag, outcome);
+    order.cause.kept_for = folder->kept_for;
+    return gate_delete(folder->batch->self->gate, &order, files, count, folder->diag,
+                       &folder->outcome);
 }
 
 /* The folder if it has only empty ones, and then the empty ones between it and its table's. */
-static void remove_folders(struct batch *batch)
+static void remove_folders(struct object_store *store, const struct catalog_leftover *leftover)
 {
-    struct str folder = batch->current.folder, top = batch->current.top;
-    const struct object_store_ops *ops = batch->store->ops;
+    struct str folder = leftover->folder, top = leftover->top;
 
-    for (bool is_first = true;
-         ops->remove_folder != NULL && (is_first || (top.size > 0 && folder.size > top.size));
+    for (bool is_first = true; store->ops->remove_folder != NULL &&
+                               (is_first || (top.size > 0 && folder.size > top.size));
          is_first = false) {
-        if (!is_ok(ops->remove_folder(batch->store, folder, is_first, NULL)))
+        if (!is_ok(store->ops->remove_folder(store, folder, is_first, NULL)))
             return;
         folder.size = (size_t)str_rfind(folder, '/');
     }
 }
 
-struct emptying {
-    struct offload_order order;
-    struct batch *batch;
-    struct gate_outcome *outcome;
-};
-
 static status take_page(struct offload_order *order, struct codec *question, struct diag *diag,
                         struct codec *out)
 {
-    struct emptying *emptying = CONTAINER_OF(order, struct emptying, order);
-    struct batch *batch = emptying->batch;
+    struct folder *folder = CONTAINER_OF(order, struct folder, order);
     struct object_page page;
 
-    TRY(folder_page_read(question, order->folder, diag, &page));
-    arena_rewind(&batch->scratch, KEPT_BYTES);
+    TRY(folder_page_read(question, folder->leftover->folder, diag, &page));
+    arena_rewind(&folder->scratch, KEPT_BYTES);
     /* Check the row after the listing, so that the page has no file of a later table (F1). */
-    if (batch->is_due && batch->current.is_stored)
-        TRY(propose(batch, &take));
-    (void)codec_number(out, !batch->is_due);
-    return batch->is_due ? delete_page(batch, &page, emptying->outcome) : OK;
+    if (folder->is_due && folder->leftover->is_stored)
+        TRY(propose(folder->batch->self, &take, folder, folder->diag));
+    (void)codec_number(out, !folder->is_due);
+    return folder->is_due ? delete_page(folder, &page) : OK;
 }
 
 /* This failure keeps the row, and so keeps tables and partitions out of the folder (F5). */
-static status need_empty(struct batch *batch, struct codec *result,
-                         const struct gate_outcome *outcome)
+static status need_empty(struct folder *folder, const struct folder_summary *found)
 {
-    struct folder_summary found = {.file_count = 0};
+    uint64_t others =
+        found->file_count - u64_min(found->copies, found->file_count) + folder->outcome.kept;
 
-    codec_numbers(result, &found, sizeof(found));
-    TRY(codec_finish(result, batch->diag));
-    uint64_t others = found.file_count - u64_min(found.copies, found.file_count) + outcome->kept;
     if (others == 0)
         return OK;
-    return FAIL(batch->diag, ILLEGAL_ARGUMENT,
+    return FAIL(folder->diag, ILLEGAL_ARGUMENT,
                 "A rename into %.*s has failed, and %" PRIu64 " of the files there have no equal "
                 "original. They are outdated copies, or somebody else has written them. Move them "
                 "away or delete them, and try again",
-                STR_ARG(str_cut(batch->current.folder, 200)), others);
+                STR_ARG(str_cut(folder->leftover->folder, 200)), others);
 }
 
-static status empty_folder(struct batch *batch, struct gate_outcome *outcome)
+static status write_order(struct folder *folder)
 {
-    struct emptying emptying = {{JOBS_KIND_EMPTY, batch->warehouse, batch->current.folder,
-                                 .plan = folder_plan(true), .answer = take_page},
-                                batch,
-                                outcome};
+    const struct catalog_leftover *leftover = folder->leftover;
+    struct offload_order *order = &folder->order;
+
+    *order = (struct offload_order){JOBS_KIND_EMPTY, folder->batch->warehouse, leftover->folder,
+                                    .plan = folder_plan(true), .answer = take_page};
+    if (has_copies(leftover)) {
+        order->kind = JOBS_KIND_FIND_COPIES;
+        order->source = leftover->source;
+    } else if (folder->kept.size > 0) {
+        order->kind = JOBS_KIND_COPY;
+        order->folder = folder->kept;
+        order->source = leftover->folder;
+        order->is_requested = true;
+        TRY(folder_copying_plan((struct folder_copying){FOLDER_KEEP, leftover->newest_ms},
+                                &folder->arena, folder->diag, &order->plan));
+    }
+    return order->kind == JOBS_KIND_EMPTY
+               ? OK
+               : copy_guard_await(folder->batch->self->offload, order->folder, folder->diag);
+}
+
+static status empty_folder(struct folder *folder)
+{
+    const struct catalog_leftover *leftover = folder->leftover;
+    struct hive_leftovers *self = folder->batch->self;
+    struct folder_summary found = {.file_count = 0};
     struct codec summary;
 
-    if (has_copies(&batch->current)) {
-        TRY(copy_guard_await(batch->self->offload, batch->current.folder, batch->diag));
-        emptying.order.kind = JOBS_KIND_FIND_COPIES;
-        emptying.order.source = batch->current.source;
-    }
-    batch->is_due = true;
-    TRY(offload_run(batch->self->offload, &emptying.order, &batch->arena, batch->diag, &summary));
-    if (!batch->is_due)
+    TRY(write_order(folder));
+    if (leftover->had_files) /* No copy can be told from those. */
         return OK;
-    if (has_copies(&batch->current))
-        TRY(need_empty(batch, &summary, outcome));
-    if (batch->current.kind != CATALOG_LEFTOVER_TRUNCATED)
-        remove_folders(batch);
-    else if (outcome->kept > 0 && batch->how == HIVE_FINISH)
-        batch->has_kept_rows = true;
-    LOG(batch->self->log, INFO, "hive.files.deleted",
+    TRY(offload_run(self->offload, &folder->order, &folder->arena, folder->diag, &summary));
+    if (!folder->is_due)
+        return OK;
+    codec_numbers(&summary, &found, sizeof(found));
+    TRY(codec_finish(&summary, folder->diag));
+    if (has_copies(leftover) && !is_of_restore(leftover))
+        TRY(need_empty(folder, &found));
+    if (leftover->kind != CATALOG_LEFTOVER_TRUNCATED && !leftover->is_in_use)
+        remove_folders(folder->batch->store, leftover);
+    if (folder->kept.size > 0) {
+        folder->kept_files = found.copies;
+        LOG(self->log, INFO, "hive.files.kept",
+            "the files of a drop or truncation have moved to where they can be restored from",
+            TEXT("folder", leftover->folder), TEXT("to", folder->kept), U64("files", found.copies));
+        return OK;
+    }
+    LOG(self->log, INFO, "hive.files.deleted",
         "the files that a drop or rename has left are deleted, but for those that are needed",
-        TEXT("folder", batch->current.folder), U64("files", outcome->removed),
-        U64("kept", outcome->kept));
+        TEXT("folder", leftover->folder), U64("files", folder->outcome.removed),
+        U64("kept", folder->outcome.kept));
     return OK;
+}
+
+static status empty_one(void *user, size_t index, struct diag *diag)
+{
+    struct batch *batch = user;
+    struct folder *folder = &batch->folders[index];
+
+    /* An emptied warehouse may have been given another location since. */
+    if (!folder->is_due ||
+        !catalog_hive_overlap(folder->leftover->folder, batch->warehouse->location))
+        return OK;
+    folder->diag = diag;
+    arena_init(&folder->arena, allocator_heap(), ARENA_BYTES);
+    arena_init(&folder->scratch, allocator_heap(), ARENA_BYTES);
+    status result = empty_folder(folder);
+    arena_deinit(&folder->scratch);
+    arena_deinit(&folder->arena);
+    return result;
 }
 
 static status finish_batch(struct batch *batch)
 {
     bool has_partitions = false, has_rows = false;
 
+    TRY(ALLOCATE(&batch->arena, batch->folders, batch->count, batch->diag));
     for (size_t i = 0; i < batch->count; i++) {
         ASSERT(batch->all[i].table == batch->all[0].table);
+        batch->folders[i] = (struct folder){batch, &batch->all[i]};
         has_partitions |= !ignores_partitions(&batch->all[i]);
         has_rows |= batch->all[i].is_stored;
     }
     TRY(stores_get(batch->self->stores, batch->warehouse, batch->diag, &batch->store));
     /* A change is answered before it is applied. After this step every snapshot shows it. */
-    batch->current = batch->all[0];
-    TRY(propose(batch, &take));
+    TRY(propose(batch->self, &begin, batch, batch->diag));
     if (has_partitions)
         TRY(find_used(batch));
-    for (size_t i = 0; i < batch->count; i++) {
-        batch->current = batch->all[i];
-        /* An emptied warehouse may have been given another location since. */
-        if (catalog_hive_overlap(batch->current.folder, batch->warehouse->location))
-            TRY(empty_folder(batch, &batch->outcomes[i]));
-    }
+    TRY(parallel_run(HIVE_FOLDERS_AT_ONCE, batch->count, empty_one, batch, batch->diag));
     if (!has_rows || batch->how == HIVE_FINISH_KEEPING_ROWS)
         return OK;
     /* Else a power cut could bring files back after their row has gone. */
     TRY(batch->store->ops->sync(batch->store, NULL, 0, batch->diag));
-    TRY(propose(batch, &end));
-    if (batch->has_kept_rows)
-        return FAIL(batch->diag, ILLEGAL_ARGUMENT,
-                    "the truncated table still has rows, because some of its files had to stay");
+    TRY(propose(batch->self, &end, batch, batch->diag));
+    for (size_t i = 0; i < batch->count && batch->how == HIVE_FINISH; i++)
+        if (batch->all[i].kind == CATALOG_LEFTOVER_TRUNCATED && batch->folders[i].outcome.kept > 0)
+            return FAIL(
+                batch->diag, ILLEGAL_ARGUMENT,
+                "the truncated table still has rows, because some of its files had to stay");
     if (batch->how != HIVE_FINISH_FOR_NEW_OWNER || !has_copies(batch->all) ||
-        batch->outcomes[0].removed == 0)
+        batch->folders[0].outcome.removed == 0)
         return OK;
     return FAIL(batch->diag, ILLEGAL_ARGUMENT,
-                "tarn has just deleted the copies that a failed rename had left in %.*s. If you "
+                "tarn has just deleted the copies that a failed %s had left in %.*s. If you "
                 "had put the same files there, write them again. Then repeat the call",
+                is_of_restore(batch->all) ? "restore" : "rename",
                 STR_ARG(str_cut(batch->all->folder, 200)));
 }
 
@@ -416,6 +502,19 @@ status hive_leftovers_finish(struct hive_leftovers *self, const struct catalog_w
         arena_deinit(&batch.scratch);
         arena_deinit(&batch.arena);
     }
+    return result;
+}
+
+status hive_leftovers_finish_one(struct hive_leftovers *self,
+                                 const struct catalog_warehouse *warehouse,
+                                 const struct catalog_leftover *leftover, enum hive_finish how,
+                                 struct diag *diag)
+{
+    struct hive_turn turn = {warehouse->id, leftover->table};
+
+    hive_leftovers_begin_turn(self, &turn);
+    status result = hive_leftovers_finish(self, warehouse, leftover, 1, how, diag);
+    hive_leftovers_end_turn(self, &turn);
     return result;
 }
 
@@ -454,6 +553,30 @@ static status finish_copies(struct hive_leftovers *self, const struct catalog_wa
     return OK;
 }
 
+/* Waits while a failed restore has copies of these files (F7). */
+static status discard(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
+                      const struct catalog_leftover *kept, struct diag *diag)
+{
+    struct kv_snapshot *snapshot = NULL;
+    struct arena arena;
+    bool waits = false;
+
+    TRY(node_read_own(self->node, diag, &snapshot));
+    arena_init(&arena, allocator_heap(), ARENA_BYTES);
+    struct catalog_context context = {.view = &snapshot->reader, .arena = &arena, .diag = diag};
+    status result = catalog_kept_has_copies(&context, kept, &waits);
+    arena_deinit(&arena);
+    kv_snapshot_close(snapshot);
+    TRY(result);
+    return waits ? OK : hive_leftovers_finish(self, warehouse, kept, 1, HIVE_FINISH, diag);
+}
+
+/* Such a row may have to wait, and must not hold up others. */
+static bool goes_alone(const struct catalog_leftover *leftover)
+{
+    return has_copies(leftover) || leftover->kind == CATALOG_LEFTOVER_DISCARDED;
+}
+
 /* Skips the tables at which a call is working. False: something has failed. */
 static bool finish_some(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
                         const struct catalog_leftover *all, size_t count)
@@ -463,15 +586,20 @@ static bool finish_some(struct hive_leftovers *self, const struct catalog_wareho
     for (size_t first = 0, next = 0; first < count; first = next) {
         struct hive_turn turn = {warehouse->id, all[first].table};
         struct diag diag = {0};
-        bool is_of_copies = has_copies(&all[next++]); /* Such a row must not hold up others. */
-        while (!is_of_copies && next < count && all[next].table == turn.table &&
-               !has_copies(&all[next]))
+        bool is_alone = goes_alone(&all[next++]);
+        while (!is_alone && next < count && all[next].table == turn.table &&
+               !goes_alone(&all[next]))
             next++;
         if (!take_turn(self, &turn, false))
             continue;
-        status result = is_of_copies ? finish_copies(self, warehouse, all + first, &diag)
-                                     : hive_leftovers_finish(self, warehouse, all + first,
-                                                             next - first, HIVE_FINISH, &diag);
+        status result = OK;
+        if (has_copies(&all[first]))
+            result = finish_copies(self, warehouse, all + first, &diag);
+        else if (is_alone)
+            result = discard(self, warehouse, all + first, &diag);
+        else
+            result = hive_leftovers_finish(self, warehouse, all + first, next - first, HIVE_FINISH,
+                                           &diag);
         hive_leftovers_end_turn(self, &turn);
         is_well &= is_ok(result);
         if (!is_ok(result) && result.code != STATUS_CANCELLED)

@@ -2,7 +2,8 @@
 #pragma once
 /*
  * hive_leftovers.h - deletes the files that drops and renames of Hive tables and partitions leave
- * (state/catalog/hive/leftovers.h). A call of the Metastore's API does so before it answers. A
+ * (state/catalog/hive/leftovers.h), or moves them to the kept files (kept.h).
+ * A call of the Metastore's API does so before it answers. A
  * thread of the leader finishes what a crash or a failure has interrupted.
  *
  * Any thread may call these functions. They block, so no snapshot of the state should be open.
@@ -20,7 +21,8 @@ status hive_leftovers_open(struct env *env, struct node *node, struct stores *st
 void hive_leftovers_close(struct hive_leftovers *self); /* may be NULL */
 
 /* Only one thread of a node copies or deletes the files of a table. The caller sets the first two
- * members, and keeps the struct until it ends the turn. A thread has at most one turn. */
+ * members, and keeps the struct until it ends the turn. Whoever needs several turns takes them
+ * in the order of the tables' ids. */
 struct hive_turn {
     uint32_t warehouse;
     uint64_t table;
@@ -30,16 +32,23 @@ void hive_leftovers_begin_turn(struct hive_leftovers *self, struct hive_turn *tu
 void hive_leftovers_end_turn(struct hive_leftovers *self, struct hive_turn *turn);
 
 struct gate_order hive_leftovers_order(const struct catalog_leftover *leftover);
+enum { HIVE_FOLDERS_AT_ONCE = 8 };
+
 enum hive_finish {
     HIVE_FINISH,
     HIVE_FINISH_KEEPING_ROWS,
     /* For one leftover. It fails after it has deleted copies, which the caller may have written. */
     HIVE_FINISH_FOR_NEW_OWNER
 };
-/* These two need the table's turn. */
+/* Finishes one leftover, and takes its table's turn for that. */
+status hive_leftovers_finish_one(struct hive_leftovers *self,
+                                 const struct catalog_warehouse *warehouse,
+                                 const struct catalog_leftover *leftover, enum hive_finish how,
+                                 struct diag *diag);
+/* These two need the table's turn. All `count` folders are reserved, or none. */
 status hive_leftovers_reserve(struct hive_leftovers *self,
                               const struct catalog_warehouse *warehouse,
-                              struct catalog_leftover *copies, struct diag *diag);
+                              struct catalog_leftover *copies, size_t count, struct diag *diag);
 /* Deletes the files and the rows of leftovers of one table. It can be repeated. */
 status hive_leftovers_finish(struct hive_leftovers *self, const struct catalog_warehouse *warehouse,
                              const struct catalog_leftover *all, size_t count, enum hive_finish how,

@@ -4,6 +4,7 @@
  */
 #include "base/timefmt.h"
 #include "state/catalog/history/diff_internal.h"
+#include "state/catalog/hive/kept.h"
 #include "state/catalog/rows.h"
 
 #include <stdlib.h>
@@ -125,7 +126,8 @@ static status name_hive_tables(struct catalog_context *context, struct restore_p
     }
     if (has_any)
         buf_append(&plan->notes, &note, sizeof(note));
-    return buf_finish(&plan->notes, "the notes of a restore", context->diag);
+    return catalog_kept_name_losses(context, plan->warehouse.id, &plan->scope,
+                                    hlc_ms(plan->moment.stamp), &plan->notes);
 }
 
 status restore_plan_make(struct catalog_context *context, bool is_thorough,

@@ -85,6 +85,8 @@ struct catalog_hive {
     size_t log_count;
     bool replaces_log;
 
+    struct catalog_hive_return *returning; /* of a restore (kept.h) */
+
     /* Results. */
     bool is_stale;      /* why it has failed: the caller must look again */
     struct str blocked; /* a location of the request, whose leftovers the caller must finish */

@@ -33,16 +33,66 @@ status hive__give_way(struct catalog_context *context, const struct catalog__pla
 /* COMMIT_FAILED, which makes the caller look again. */
 status hive__stale(struct catalog_context *context);
 
+/* The definition of a table by its id, in the arena. */
+status hive__read_table(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                        struct catalog_hive_table *out);
+/* Also makes the leader look again for the files that the table borrows. */
+status hive__raise_version(struct catalog_context *context, uint32_t warehouse, uint64_t id);
+/* Gives a table and its partitions the new location in context->hive, to which its files were
+ * copied. */
+status hive__move_rows(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       const struct catalog_hive_table *table);
+
 /* --- dropped.c --- */
 
 /* Takes the rows of a table that has lost its name: at once, or after the undrop time. With
- * `purges`, its files go then too. */
+ * `is_forced` they stay only for the history window. */
 status hive__put_dropped(struct catalog_context *context, const struct catalog__place *place,
-                         uint64_t id, bool purges, bool is_final);
+                         struct catalog_dropped *dropped, bool is_forced);
 status hive__end_dropped(struct catalog_context *context, const struct catalog_dropped *dropped);
+/* Creates the database of a dropped table again, if it was dropped too. */
+status hive__restore_database(struct catalog_context *context,
+                              const struct catalog_warehouse *warehouse,
+                              const struct catalog_dropped *dropped);
 /* ALREADY_EXISTS: another table has its folder now. */
 status hive__restore(struct catalog_context *context, const struct catalog__place *place,
-                     uint64_t id);
+                     const struct catalog_dropped *dropped);
+
+/* --- dropped_parts.c --- */
+
+/* These two surround a change of a table. If it drops partitions or truncates, the table must not
+ * be protected, and `loss` becomes the dropped object that gets the rows. Its id is 0 if nothing is
+ * kept. */
+status hive__begin_loss(struct catalog_context *context, const struct catalog__place *place,
+                        const struct catalog_hive_table *table, struct catalog_dropped *out);
+status hive__end_loss(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                      struct catalog_dropped *loss);
+/* Restores such an object. *out_ident is the present name of its table. */
+status hive__restore_part(struct catalog_context *context,
+                          const struct catalog_warehouse *warehouse,
+                          const struct catalog_dropped *dropped, const struct catalog_ident *wanted,
+                          struct catalog_ident *out_ident);
+
+/* --- kept.c --- */
+
+/* Whether files and partitions that are dropped now can be restored. */
+status kept__is_wanted(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       bool *out);
+/* Writes a leftover whose files are kept for `dropped`. With NULL they are deleted. */
+status kept__leave(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                   struct catalog_dropped *dropped, struct catalog_leftover *left);
+/* Whether this restore only finds out which files must be copied back. */
+bool kept__is_planning(const struct catalog_context *context,
+                       const struct catalog_dropped *dropped);
+/* Plans the copies of the files that were at `path` in the table's folder `old_top`, or takes them
+ * if they are made. The table's folder is now `top`. */
+status kept__return(struct catalog_context *context, const struct catalog_dropped *dropped,
+                    struct str old_top, struct str top, struct str path);
+/* After all copies are taken. ILLEGAL_ARGUMENT: kept files are missing. */
+status kept__end_return(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                        const struct catalog_dropped *dropped);
+status kept__discard(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                     const struct catalog_dropped *dropped);
 
 /* --- rest.c --- */
 
@@ -57,11 +107,11 @@ status hive__describe(struct catalog_context *context, const struct catalog_hive
 
 status hive__put_statistics(struct catalog_context *context,
                             const struct catalog_hive_table *table);
-/* Deletes those of a partition, or with an empty name those of the table. With `heir`, that
- * partition gets them. */
+/* Deletes those of a partition, or with an empty name those of the table. Unless `to` is NULL, its
+ * partition `heir` gets them. */
 status hive__drop_statistics(struct catalog_context *context,
                              const struct catalog_hive_table *table, struct str partition,
-                             struct str heir);
+                             const struct catalog_hive_table *to, struct str heir);
 status hive__change_function(struct catalog_context *context, const struct catalog__place *place);
 
 /* --- leftover_steps.c --- */
@@ -93,7 +143,12 @@ struct key hive__storage_key(const struct catalog_hive_table *table, enum key_pa
 
 status hive__change_partitions(struct catalog_context *context,
                                const struct catalog_warehouse *warehouse,
-                               struct catalog_hive_table *table);
+                               struct catalog_hive_table *table, struct catalog_dropped *loss);
+/* Adds or replaces a partition that was read from any table, and checks nothing. */
+status hive__put_partition(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse,
+                           struct catalog_hive_table *table,
+                           const struct catalog_hive_partition *partition, struct str location);
 /* Gives the partitions the location or the columns of context->hive->table. */
 status hive__follow_table(struct catalog_context *context,
                           const struct catalog_warehouse *warehouse,

@@ -21,10 +21,16 @@ status catalog_leftover_reserve(struct catalog_context *context,
     TRY(catalog_leftover_near(context, warehouse->id, copies->source, &at_source));
     TRY(catalog_leftover_near(context, warehouse->id, copies->folder, &at_folder));
     if (at_source.folder.size + at_folder.folder.size > 0)
-        return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "Another drop or rename is at work in the old or the new folder: try again");
+        return FAIL(
+            context->diag, ILLEGAL_ARGUMENT,
+            "Another drop, rename or restore is at work in the old or the new folder: try again");
     TRY(claims__is_shared(context, warehouse, copies->table, copies->folder, copies->top.size > 0,
                           &is_shared));
+    if (is_shared && copies->dropped != 0)
+        return FAIL(context->diag, ALREADY_EXISTS,
+                    "Nothing was restored, since another table is stored at %.*s, inside it or "
+                    "around it. Drop that table first",
+                    STR_ARG(str_cut(copies->folder, 200)));
     if (is_shared)
         return FAIL(
             context->diag, ILLEGAL_ARGUMENT,

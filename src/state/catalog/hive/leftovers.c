@@ -13,7 +13,8 @@
 
 enum row_kind { DUE = 'd', KEPT = 'k' };
 
-static const char *const kind_names[] = {"dropped", "moved", "copying", "abandoned", "truncated"};
+static const char *const kind_names[] = {"dropped",   "moved",     "copying",
+                                         "abandoned", "truncated", "discarded"};
 #define ROW(name, kind, member, flags) FIELD(struct catalog_leftover, name, kind, member, flags)
 static const struct field row_items[] = {
     ROW("folder", FIELD_TEXT, folder, FIELD_NEEDED),
@@ -24,7 +25,11 @@ static const struct field row_items[] = {
     ROW("source", FIELD_TEXT, source, 0),
     ROW("newest-ms", FIELD_U64, newest_ms, 0),
     ROW("by", FIELD_TEXT, by, 0),
-    ROW("guarded", FIELD_BOOL, is_guarded, 0)};
+    ROW("guarded", FIELD_BOOL, is_guarded, 0),
+    ROW("dropped", FIELD_U64, dropped, 0),
+    ROW("kept", FIELD_TEXT, kept, 0),
+    ROW("in-use", FIELD_BOOL, is_in_use, 0),
+    ROW("had-files", FIELD_BOOL, had_files, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a leftover's row",
                                          .row_status = STATUS_CORRUPT};
 
@@ -191,6 +196,13 @@ status catalog_leftover_near(struct catalog_context *context, uint32_t warehouse
                              struct catalog_leftover *out)
 {
     return find_near(context, warehouse, DUE, folder, out);
+}
+
+status catalog_leftover_any(struct catalog_context *context, uint32_t warehouse, bool *out)
+{
+    struct key prefix = key_of(warehouse, DUE, STR(""));
+
+    return rows__any(context, &prefix, out);
 }
 
 status catalog_leftover_kept_ms(struct catalog_context *context, uint32_t warehouse,

@@ -5,6 +5,7 @@
  *
  * The change and the row of its leftover are one log entry. The row stays until the files are
  * deleted, so any leader can finish the work, and no table or partition gets the folder meanwhile.
+ * Files that can be restored (kept.h) move away instead of being deleted.
  * If the files of a table stay for good, its folder gets a mark instead.
  *
  * Nothing is stored below CLUSTER_VERSION_0_4_1.
@@ -16,7 +17,8 @@ enum catalog_leftover_kind {
     CATALOG_LEFTOVER_MOVED,     /* the old files after a rename */
     CATALOG_LEFTOVER_COPYING,   /* the copies of a rename that may still succeed */
     CATALOG_LEFTOVER_ABANDONED, /* the copies of a rename that cannot succeed any more */
-    CATALOG_LEFTOVER_TRUNCATED  /* from CLUSTER_VERSION_0_4_2 on; it always has a `top` */
+    CATALOG_LEFTOVER_TRUNCATED, /* from CLUSTER_VERSION_0_4_2 on; it always has a `top` */
+    CATALOG_LEFTOVER_DISCARDED  /* kept files (kept.h) that nobody needs any more */
 };
 
 /* All locations are canonical. */
@@ -32,6 +34,12 @@ struct catalog_leftover {
     struct str by;      /* the user who has dropped or renamed, with access control */
     bool is_guarded;    /* access control was set up */
     bool is_stored;     /* it has, or had, a row */
+
+    /* From CLUSTER_VERSION_0_5_1 on (kept.h). */
+    uint64_t dropped; /* the dropped object that keeps the files, or that the copies restore */
+    struct str kept;  /* The files move to this folder. Empty: they are deleted. */
+    bool is_in_use;   /* of copies: they undo a truncation, so engines use the folder meanwhile */
+    bool had_files;   /* of copies: some of the kept files were in the folder before the restore */
 };
 
 /* --- leftovers.c --- */
@@ -46,6 +54,7 @@ bool catalog_hive_overlap(struct str a, struct str b);
 /* A leftover at, in or around the folder. out->folder.size == 0: there is none. */
 status catalog_leftover_near(struct catalog_context *context, uint32_t warehouse, struct str folder,
                              struct catalog_leftover *out);
+status catalog_leftover_any(struct catalog_context *context, uint32_t warehouse, bool *out);
 /* Appends up to `max` leftovers whose folders come after `after`, in the order of their keys. */
 status catalog_leftover_list(struct catalog_context *context, uint32_t warehouse, struct str after,
                              size_t max, struct buf *out);
@@ -65,7 +74,8 @@ status leftover__mark(struct catalog_context *context, uint32_t warehouse, struc
 
 /* --- leftover_steps.c: changes that no client asks for --- */
 
-/* Before a rename copies files. ILLEGAL_ARGUMENT: another table or a leftover has the folder. */
+/* Before a rename or a restore copies files.
+ * ILLEGAL_ARGUMENT: another table or a leftover has the folder. */
 status catalog_leftover_reserve(struct catalog_context *context,
                                 const struct catalog_warehouse *warehouse,
                                 struct catalog_leftover *copies);

@@ -14,8 +14,9 @@ struct writer {
     const struct catalog_warehouse *warehouse;
     struct catalog_hive_table *table;
     struct buf storage, row;
-    struct str folder; /* of the table, canonical; data == NULL: it lies elsewhere */
-    size_t left_count; /* leftovers that are written */
+    struct str folder;            /* of the table, canonical; data == NULL: it lies elsewhere */
+    size_t left_count;            /* leftovers that are written */
+    struct catalog_dropped *loss; /* It keeps what is dropped or truncated. May be NULL. */
 };
 
 static status count_users(struct writer *writer, uint64_t id, int more)
@@ -125,7 +126,59 @@ static status leave(struct writer *writer, const struct catalog_hive_change *cha
                     "Another table has files in the folder of the partition %.*s: drop that table "
                     "first, or make this one external",
                     STR_ARG(str_cut(change->name, 200)));
-    return leftover__put(context, &context->hive->left[writer->left_count++]);
+    return kept__leave(context, writer->warehouse, writer->loss,
+                       &context->hive->left[writer->left_count++]);
+}
+
+static struct writer writer_of(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               struct catalog_hive_table *table)
+{
+    return (struct writer){
+        context,
+        warehouse,
+        table,
+        rows__buf(context),
+        rows__buf(context),
+        catalog_hive_place(context->arena, warehouse, hive_location(table->table))};
+}
+
+status hive__put_partition(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse,
+                           struct catalog_hive_table *table,
+                           const struct catalog_hive_partition *partition, struct str location)
+{
+    struct writer writer = writer_of(context, warehouse, table);
+    struct key key = hive__partition_key(table, partition->name);
+    struct buf whole = rows__buf(context);
+    struct catalog_hive_partition old;
+    bool found = false;
+
+    catalog_hive_write_partition(&whole, table, partition);
+    TRY(buf_finish(&whole, "a partition", context->diag));
+    const struct catalog_hive_change change = {
+        partition->name, .partition = hive_struct_of(buf_view(&whole)), .location = location};
+    table->storage.data = NULL;
+    TRY(catalog_hive_partition(context, table, change.name, &old, &found));
+    uint64_t old_storage = table->storage_id;
+    TRY(put_partition(&writer, &change, &key));
+    return found ? count_users(&writer, old_storage, -1) : OK;
+}
+
+/* The partition's statistics go to its new name, to the dropped object, or nowhere. */
+static status give_away(struct writer *writer, const struct catalog_hive_change *change,
+                        const struct catalog_hive_partition *old)
+{
+    struct catalog_context *context = writer->context;
+    const struct catalog_hive_table *table = writer->table;
+
+    if (change->heir.size > 0 || writer->loss == NULL || old == NULL)
+        return hive__drop_statistics(context, table, change->name,
+                                     change->heir.size > 0 ? table : NULL, change->heir);
+    struct catalog_hive_table saved = {table->warehouse, .id = writer->loss->id,
+                                       .table = table->table};
+    TRY(hive__put_partition(context, writer->warehouse, &saved, old, change->before));
+    return hive__drop_statistics(context, table, change->name, &saved, change->name);
 }
 
 static status change_one(struct writer *writer, const struct catalog_hive_change *change)
@@ -149,7 +202,7 @@ static status change_one(struct writer *writer, const struct catalog_hive_change
           str_eq(str_from_pos(change->seen, old.fields.size), old.storage)))
         return hive__stale(context);
     if ((change->partition.type == HIVE_ABSENT && HIVE_BUG != 221) || change->loses_files)
-        TRY(hive__drop_statistics(context, writer->table, change->name, change->heir));
+        TRY(give_away(writer, change, found ? &old : NULL));
     if (change->is_outside && change->location.size > 0)
         TRY(claims__take_for_partition(context, warehouse, writer->table->id, change->location));
     if (change->partition.type != HIVE_ABSENT &&
@@ -165,16 +218,11 @@ static status change_one(struct writer *writer, const struct catalog_hive_change
 
 status hive__change_partitions(struct catalog_context *context,
                                const struct catalog_warehouse *warehouse,
-                               struct catalog_hive_table *table)
+                               struct catalog_hive_table *table, struct catalog_dropped *loss)
 {
-    struct writer writer = {
-        context,
-        warehouse,
-        table,
-        rows__buf(context),
-        rows__buf(context),
-        catalog_hive_place(context->arena, warehouse, hive_location(table->table))};
+    struct writer writer = writer_of(context, warehouse, table);
 
+    writer.loss = loss->id != 0 ? loss : NULL;
     for (size_t i = 0; i < context->hive->change_count; i++)
         TRY(change_one(&writer, &context->hive->changes[i]));
     return OK;

@@ -89,7 +89,7 @@ status hive__put_statistics(struct catalog_context *context, const struct catalo
 
 status hive__drop_statistics(struct catalog_context *context,
                              const struct catalog_hive_table *table, struct str partition,
-                             struct str heir)
+                             const struct catalog_hive_table *to, struct str heir)
 {
     struct key prefix = prefix_of(table, partition);
     struct kv_cursor *cursor = NULL;
@@ -99,9 +99,9 @@ status hive__drop_statistics(struct catalog_context *context,
 
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     while (is_ok(result = kv_next(cursor, context->diag, &key, &value, &found)) && found) {
-        struct key moved = prefix_of(table, heir);
+        struct key moved = prefix_of(to != NULL ? to : table, heir);
         key_bytes(&moved, str_from_pos(key, prefix.size));
-        if (heir.size > 0)
+        if (to != NULL)
             TRY_OUT(result, kv_put(context->batch, key_str(&moved), value, context->diag));
         TRY_OUT(result, kv_delete(context->batch, key, context->diag));
     }

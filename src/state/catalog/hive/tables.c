@@ -55,6 +55,29 @@ status catalog_hive_check_finished(const struct catalog_hive_table *table, struc
                 STR_ARG(str_cut(table->database, 128)), STR_ARG(str_cut(table->name, 128)));
 }
 
+status hive__read_table(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                        struct catalog_hive_table *out)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, id, PART_HIVE_TABLE);
+    struct str row = STR("");
+    bool found = false;
+
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
+    TRY(TEXT_COPY(context->arena, row, row, context->diag));
+    *out = (struct catalog_hive_table){warehouse, .object = CATALOG_HIVE_OWN, .id = id,
+                                       .table = hive_struct_of(row)};
+    return OK;
+}
+
+status hive__raise_version(struct catalog_context *context, uint32_t warehouse, uint64_t id)
+{
+    struct key key = key_part(warehouse, KEY_TABLE, id, PART_HIVE_VERSION);
+    uint64_t version = 0;
+
+    TRY(hive__get_number(context, &key, &version));
+    return hive__put_number(context, &key, version + 1);
+}
+
 static status next_version(struct catalog_context *context, const struct catalog_hive_table *table)
 {
     struct key key = key_part(table->warehouse, KEY_TABLE, table->id, PART_HIVE_VERSION);
@@ -161,9 +184,9 @@ static status find_seen(struct catalog_context *context, const struct catalog__p
                                                                            : hive__stale(context);
 }
 
-/* The table leaves its folder. The files there are deleted later, or they stay. */
+/* The table leaves its folder. The files there stay, move to `keeper`, or are deleted. */
 static status leave(struct catalog_context *context, const struct catalog_warehouse *warehouse,
-                    const struct catalog_hive_table *table)
+                    const struct catalog_hive_table *table, struct catalog_dropped *keeper)
 {
     struct catalog_hive *hive = context->hive;
     struct str location = hive_location(table->table);
@@ -171,7 +194,7 @@ static status leave(struct catalog_context *context, const struct catalog_wareho
     if (hive->left != NULL)
         TRY(claims__is_shared(context, warehouse, table->id, location, false, &hive->shares_files));
     if (hive->left != NULL && !hive->shares_files)
-        return leftover__put(context, hive->left);
+        return kept__leave(context, warehouse, keeper, hive->left);
     TRY(claims__leave(context, warehouse, (struct claims_owner){table->id, .is_hive = true}));
     return leftover__mark(context, warehouse->id,
                           catalog_hive_place(context->arena, warehouse, location), true);
@@ -179,8 +202,9 @@ static status leave(struct catalog_context *context, const struct catalog_wareho
 
 static status truncate_whole(struct catalog_context *context,
                              const struct catalog_warehouse *warehouse,
-                             const struct catalog_hive_table *table)
+                             const struct catalog_hive_table *table, struct catalog_dropped *loss)
 {
+    const struct catalog_hive_table saved = {table->warehouse, .id = loss->id};
     struct str location = hive_location(table->table);
     bool is_shared = false;
 
@@ -191,15 +215,42 @@ static status truncate_whole(struct catalog_context *context,
             "Nothing was truncated, since another table is stored at %.*s, in it or around it",
             STR_ARG(str_cut(location, 200)));
     TRY(hive__need_clear(context, warehouse, location));
-    TRY(hive__drop_statistics(context, table, STR(""), STR("")));
-    return leftover__put(context, context->hive->left);
+    TRY(hive__drop_statistics(context, table, STR(""), loss->id != 0 ? &saved : NULL, STR("")));
+    return kept__leave(context, warehouse, loss->id != 0 ? loss : NULL, context->hive->left);
 }
 
-static status change(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+status hive__move_rows(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                       const struct catalog_hive_table *table)
+{
+    TRY(claims__give_up(context, warehouse, table->id, hive_location(table->table)));
+    TRY(hive__follow_table(context, warehouse, table));
+    return put_table(context, warehouse, table);
+}
+
+static status change_whole(struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse,
+                           const struct catalog_hive_table *table, struct catalog_dropped *loss)
+{
+    const struct catalog_hive *hive = context->hive;
+
+    if (hive->moves) {
+        TRY(leave(context, warehouse, table, NULL));
+        return hive__move_rows(context, warehouse, table);
+    }
+    if (hive->left != NULL)
+        TRY(truncate_whole(context, warehouse, table, loss));
+    if (hive->cascades)
+        TRY(hive__follow_table(context, warehouse, table));
+    return put_table(context, warehouse, table);
+}
+
+static status change(struct catalog_context *context, const struct catalog__place *place,
                      struct catalog_hive_table *table)
 {
+    const struct catalog_warehouse *warehouse = &place->warehouse;
     struct catalog_hive *hive = context->hive;
     bool is_whole = hive->table.type != HIVE_ABSENT;
+    struct catalog_dropped loss;
 
     if (hive->column_count > 0)
         return hive__put_statistics(context, table);
@@ -207,17 +258,10 @@ static status change(struct catalog_context *context, const struct catalog_wareh
         return hive__stale(context);
     TRY(next_version(context, table));
     TRY(hive__take_copies(context));
-    if (!is_whole)
-        return hive__change_partitions(context, warehouse, table);
-    if (hive->moves) {
-        TRY(leave(context, warehouse, table));
-        TRY(claims__give_up(context, warehouse, table->id, hive_location(table->table)));
-    } else if (hive->left != NULL) {
-        TRY(truncate_whole(context, warehouse, table));
-    }
-    if (hive->moves || hive->cascades)
-        TRY(hive__follow_table(context, warehouse, table));
-    return put_table(context, warehouse, table);
+    TRY(hive__begin_loss(context, place, table, &loss));
+    TRY(is_whole ? change_whole(context, warehouse, table, &loss)
+                 : hive__change_partitions(context, warehouse, table, &loss));
+    return hive__end_loss(context, warehouse, &loss);
 }
 
 static status drop(struct catalog_context *context, const struct catalog_request *request,
@@ -225,6 +269,9 @@ static status drop(struct catalog_context *context, const struct catalog_request
 {
     struct catalog_hive *hive = context->hive;
     bool purges_later = request->purge && hive->left == NULL && !hive_is_view(table->table);
+    struct catalog_dropped dropped = {table->warehouse, table->id, .is_hive = true,
+                                      .purge = purges_later, .ident = place->ident};
+    bool keeps_files = false;
 
     if (!str_eq(hive->seen, table->table.bytes))
         return hive__stale(context);
@@ -240,9 +287,10 @@ static status drop(struct catalog_context *context, const struct catalog_request
                                  context->diag));
         TRY(owner_check(context, &place->warehouse, table->id, "Deleting files"));
     }
-    TRY(leave(context, &place->warehouse, table));
-    TRY(hive__put_dropped(context, place, table->id, purges_later,
-                          request->force || hive->left != NULL));
+    context->is_below_window |= request->below_window;
+    TRY(kept__is_wanted(context, &place->warehouse, &keeps_files));
+    TRY(leave(context, &place->warehouse, table, keeps_files ? &dropped : NULL));
+    TRY(hive__put_dropped(context, place, &dropped, request->force));
     return hive__set_name(context, place, 0);
 }
 
@@ -278,11 +326,11 @@ OPERATION(hive__operate)
     if (request->op == CATALOG_TABLE_DROP)
         return drop(context, request, &place, &table);
     if (request->op != CATALOG_TABLE_RENAME)
-        return change(context, warehouse, &table);
+        return change(context, &place, &table);
     TRY(rename_to(context, &place, json_get(request->body, "destination")));
     context->guard.may_locate = context->hive->may_locate;
     /* A table that moves gets its new name and its new folder in one log entry (H3). */
-    return context->hive->moves ? change(context, warehouse, &table) : OK;
+    return context->hive->moves ? change(context, &place, &table) : OK;
 }
 
 status hive__give_way(struct catalog_context *context, const struct catalog__place *place)

@@ -23,7 +23,8 @@ static const struct field items[] = {
     ROW("task", FIELD_U64, task),
     ROW("decided-ms", FIELD_U64, decided_ms),
     ROW("due-ms", FIELD_U64, due_ms),
-    ROW("deleted-ms", FIELD_U64, deleted_ms)};
+    ROW("deleted-ms", FIELD_U64, deleted_ms),
+    ROW("kept-for", FIELD_U64, kept_for)};
 const struct fields deletion_cause_fields = {items, COUNTOF(items), "the cause of a deletion",
                                              .row_status = STATUS_CORRUPT};
 

@@ -28,6 +28,7 @@ struct deletion_cause {
     uint64_t decided_ms;
     uint64_t due_ms;     /* of files that wait */
     uint64_t deleted_ms; /* in the journal */
+    uint64_t kept_for;   /* the dropped Hive object that has got a copy of the files */
 };
 extern const struct fields deletion_cause_fields;
 

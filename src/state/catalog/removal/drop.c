@@ -12,6 +12,7 @@
  * D2  The job's row is deleted last, in the step that finds no other row.
  */
 #include "state/catalog/claims/claims.h"
+#include "state/catalog/hive/kept.h"
 #include "state/catalog/removal/borrowing.h"
 #include "state/catalog/removal/owner.h"
 #include "state/catalog/rows.h"
@@ -133,6 +134,8 @@ static status take_job(struct catalog_context *context, struct str key, struct s
         return OK;
     if (which != ALL)
         TRY(outbox__pending(context, job.warehouse, job.object_id, &pending));
+    if (which != ALL && !pending)
+        TRY(catalog_kept_is_pending(context, job.warehouse, job.object_id, &pending));
     if (!pending)
         jobs[(*count)++] = job;
     return OK;

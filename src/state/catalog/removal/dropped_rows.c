@@ -61,6 +61,12 @@ static const struct field row_items[] = {
     ROW("dropped-ms", FIELD_U64, dropped_ms),
     ROW("expires-ms", FIELD_U64, expires_ms),
     FIELD(struct catalog_dropped, "hive", FIELD_BOOL, is_hive, 0),
+    FIELD(struct catalog_dropped, "of-table", FIELD_U64, hive.table, 0),
+    FIELD(struct catalog_dropped, "truncation", FIELD_BOOL, hive.is_truncation, 0),
+    FIELD(struct catalog_dropped, "partitions", FIELD_U64, hive.partitions, 0),
+    FIELD(struct catalog_dropped, "partition", FIELD_TEXT, hive.partition, 0),
+    FIELD(struct catalog_dropped, "kept", FIELD_TEXT, hive.kept, 0),
+    FIELD(struct catalog_dropped, "kept-files", FIELD_U64, hive.files, 0),
     FIELD(struct catalog_dropped, "snapshots", FIELD_BOOL, is_snapshots, 0)};
 static const struct fields row_fields = {row_items, COUNTOF(row_items), "a dropped object's row",
                                          .row_status = STATUS_CORRUPT};

@@ -137,6 +137,13 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
     if (dropped.is_snapshots)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "These are expired snapshots of a table, which cannot be restored");
+    if (dropped.hive.table != 0) {
+        TRY(hive__restore_part(context, &found, &dropped, ident, out_ident));
+        TRY(dropped__forget(context, &dropped));
+        return events__undropped(context, &found, out_ident, dropped.kind, 0);
+    }
+    if (dropped.is_hive && ident->name.size == 0)
+        TRY(hive__restore_database(context, &found, &dropped));
     struct catalog_ident wanted = ident->name.size > 0 ? *ident : dropped.ident;
     enum catalog_object kind = dropped.kind;
     TRY(names__check(context, wanted.name, "A table or view"));
@@ -149,7 +156,7 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         TRY(claims__return(context, &found, id));
         TRY(left_files__forget(context, found.id, id));
     }
-    TRY(dropped.is_hive ? hive__restore(context, &place, id)
+    TRY(dropped.is_hive ? hive__restore(context, &place, &dropped)
                         : catalog__name_put(context, &place, kind, id));
     TRY(dropped__forget(context, &dropped));
     TRY(events__undropped(context, &found, &wanted, dropped.kind, dropped.is_hive ? 0 : id));
