@@ -66,8 +66,8 @@ static void name_hive_loss(struct cli *cli, const struct json *hive, struct str 
         *ret_name = arena_printf(cli->arena, "%.*s/%.*s", STR_ARG(*ret_name),
                                  STR_ARG(json_text(hive, "first-partition")));
     if (count > 1)
-        *ret_name = arena_printf(cli->arena, "%.*s and %" PRIu64 " more", STR_ARG(*ret_name),
-                                 count - 1);
+        *ret_name =
+            arena_printf(cli->arena, "%.*s and %" PRIu64 " more", STR_ARG(*ret_name), count - 1);
 }
 
 static int dropped_row(void *context, const struct json *dropped)
@@ -77,9 +77,12 @@ static int dropped_row(void *context, const struct json *dropped)
     struct str type = is_snapshots ? STR("snapshots") : json_text(dropped, "type");
     struct str name = name_of(self, dropped);
     name_hive_loss(self->cli, json_get(dropped, "hive"), &type, &name);
-    const struct str cells[] = {
-        json_text(dropped, "id"), type, name, json_text(dropped, "deleted-at"),
-        until_of(self, dropped),  json_bool_or(dropped, "purge", false) ? STR("yes") : STR("no")};
+    const struct str cells[] = {json_text(dropped, "id"),
+                                type,
+                                name,
+                                json_text(dropped, "deleted-at"),
+                                until_of(self, dropped),
+                                json_bool_or(dropped, "purge", false) ? STR("yes") : STR("no")};
     print_table_row(&self->table, cells);
     return CLI_OK;
 }

@@ -111,7 +111,8 @@ struct object_store_ops {
     status (*compose)(struct object_store *self, struct str location,
                       const struct object_part *parts, size_t count, struct diag *diag);
     /* As `compose` with one whole object, but both names may then be the same file, so that no byte
-     * is copied. For objects that are about to lose their old name. NULL: the storage has no links. */
+     * is copied. For objects that are about to lose their old name. NULL: the storage has no
+     * links. */
     status (*link)(struct object_store *self, struct str location, const struct object_part *whole,
                    struct diag *diag);
     /* These two serve transfer.h, and may be NULL. `look` reads bytes together with the facts that

@@ -185,8 +185,9 @@ struct catalog_expiry {
 /*
  * Finds the snapshots that may be removed by the rules of Iceberg's expireSnapshots. These
  * snapshots stay: the newest `keep` and the young ones of each branch, those of tags, and young
- * ones to which no ref leads, and what points and the history window keep. Reads the row of every snapshot, so it must not run on the core
- * thread. ILLEGAL_ARGUMENT: the table has gc.enabled=false, or the rules go below its policy.
+ * ones to which no ref leads, and what points and the history window keep. Reads the row of every
+ * snapshot, so it must not run on the core thread. ILLEGAL_ARGUMENT: the table has
+ * gc.enabled=false, or the rules go below its policy.
  */
 status catalog_expiry_find(struct catalog_context *context, struct str warehouse,
                            const struct catalog_ident *ident,

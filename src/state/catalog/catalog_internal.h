@@ -175,8 +175,8 @@ status drop__keep_all_files(struct catalog_context *context, uint32_t warehouse,
 
 /* --- dropped_rows.c, protect.c --- */
 
-/* Keeps all rows of the object for `keep_ms`, or as long as a point keeps it. Then it becomes a drop
- * job. If neither keeps it, nothing is written. The caller deletes the name row. */
+/* Keeps all rows of the object for `keep_ms`, or as long as a point keeps it. Then it becomes a
+ * drop job. If neither keeps it, nothing is written. The caller deletes the name row. */
 status undrop__put(struct catalog_context *context, const struct catalog__place *place,
                    struct catalog_drop_job object, uint64_t keep_ms, bool *out_is_kept);
 /* The same for an object that has expired snapshots. It is purged after keep_ms. */
@@ -200,7 +200,8 @@ status protect__drop(struct catalog_context *context, uint32_t warehouse, uint64
 /* give_way.c: a dropped table lets another one take its locations, and stays restorable. */
 status give_way__step_aside(struct catalog_context *context, uint32_t warehouse, uint64_t id);
 /* The table is unregistered, or a registration replaces it. If the history window or a point keeps
- * it, it becomes a dropped table that has stepped aside. Otherwise as table__drop without a purge. */
+ * it, it becomes a dropped table that has stepped aside. Otherwise as table__drop without a
+ * purge. */
 status give_way__replace(struct catalog_context *context, const struct catalog__place *place,
                          uint64_t id);
 

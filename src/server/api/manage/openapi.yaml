@@ -116,6 +116,7 @@ security:
       parameters:
         - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
         - {"name": "force", "in": "query", "schema": {"type": "boolean"}, "description": "True also drops a protected warehouse, and forgets its dropped tables. Their files stay."}
+        - {"name": "below-window", "in": "query", "schema": {"type": "boolean"}, "description": "True also gives up the dropped tables and views that the history window keeps."}
       responses:
         "204": {"description": "Success"}
         default: {"$ref": "#/components/responses/Error"}
@@ -221,13 +222,27 @@ security:
     "post":
       operationId: "takeOver"
       "tags": ["Deletion"]
-      summary: "Lets this cluster delete files of the warehouse, or of imported tables."
+      summary: "Lets this cluster delete files of the warehouse, or of imported and exported tables."
       x-access-rule: "WAREHOUSE_TAKE_OVER"
       parameters:
         - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
       requestBody:
         required: true
         content: {"application/json": {"schema": {"$ref": "#/components/schemas/TakeOver"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/export":
+    "post":
+      operationId: "markExported"
+      "tags": ["Deletion"]
+      summary: "Notes that another catalog uses the given tables, so that none of their files is deleted until a take-over."
+      x-access-rule: "TABLE_EXPORT"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/Export"}}}
       responses:
         "204": {"description": "Success"}
         default: {"$ref": "#/components/responses/Error"}
@@ -266,9 +281,37 @@ security:
       x-access-rule: "DROPPED_EXPIRE"
       parameters:
         - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "below-window", "in": "query", "schema": {"type": "boolean"}, "description": "True also gives up the dropped tables and views that the history window keeps."}
       requestBody:
         required: true
         content: {"application/json": {"schema": {"$ref": "#/components/schemas/DroppedTargets"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/left-files":
+    "get":
+      operationId: "listLeftFiles"
+      "tags": ["Deletion"]
+      summary: "Lists the tables that were dropped without a purge, and whose files are still there."
+      x-access-rule: "DROPPED_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "pageSize", "in": "query", "schema": {"type": "integer", "format": "int64"}, "description": "The default and the maximum are 1,000."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}, "description": "Pass the next-page-token of the previous page."}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/LeftFilesList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/left-files/purge":
+    "post":
+      operationId: "purgeLeftFiles"
+      "tags": ["Deletion"]
+      summary: "Deletes the files of such a table, as soon as it cannot be restored any more."
+      x-access-rule: "DROPPED_PURGE"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/LeftFilesTarget"}}}
       responses:
         "204": {"description": "Success"}
         default: {"$ref": "#/components/responses/Error"}
@@ -1589,6 +1632,7 @@ security:
       parameters:
         - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
         - {"name": "force", "in": "query", "schema": {"type": "boolean"}, "description": "True also drops a protected warehouse, and forgets its dropped tables. Their files stay."}
+        - {"name": "below-window", "in": "query", "schema": {"type": "boolean"}, "description": "True also gives up the dropped tables and views that the history window keeps."}
       responses:
         "204": {"description": "Success"}
         default: {"$ref": "#/components/responses/Error"}
@@ -2262,6 +2306,7 @@ components:
         decided-ms: {"type": "integer", "format": "int64"}
         due-ms: {"type": "integer", "format": "int64"}
         deleted-ms: {"type": "integer", "format": "int64"}
+        kept-for: {"type": "integer", "format": "int64", "description": "The file has moved to the folder _tarn/kept/NUMBER of this dropped Hive object."}
     DeltaLog:
       "type": "object"
       description: "How far a Delta log reaches."
@@ -2334,6 +2379,18 @@ components:
         "purge": {"type": "boolean", "description": "It is true if the files will be deleted."}
         expired-snapshots: {"type": "boolean", "description": "It is true if the entry stands for expired snapshots, and not for the table."}
         kept-by-points: {"type": "array", "items": {"type": "string"}, "description": "These points keep the object, also after its expiration-date. That date then moves to the year 9999."}
+        "hive": {"$ref": "#/components/schemas/DroppedHive"}
+    DroppedHive:
+      "type": "object"
+      description: "What a Hive table has lost."
+      additionalProperties: true
+      required: ["lost"]
+      properties:
+        "lost": {"type": "string", "x-extensible-enum": ["table", "partitions", "rows"], "description": "A truncation loses rows. Known values are table, partitions, rows."}
+        partitions: {"type": "integer", "format": "int64", "description": "It counts the partitions that were dropped or truncated."}
+        first-partition: {"type": "string"}
+        kept-in: {"type": "string", "description": "The files have moved to this folder. Without it they have stayed where they were."}
+        kept-files: {"type": "integer", "format": "int64"}
     DroppedList:
       "type": "object"
       description: "A page of dropped objects."
@@ -2384,6 +2441,13 @@ components:
         object-types: {"type": "array", "items": {"type": "string"}}
         catalog-objects-by-name: {"type": "array", "items": {}}
         catalog-objects-by-id: {"type": "array", "items": {}}
+    Export:
+      "type": "object"
+      description: "The tables that another catalog is about to use."
+      additionalProperties: true
+      required: ["tables"]
+      properties:
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}, "description": "Name at most 1,000 tables."}
     FailedAttempt:
       "type": "object"
       description: "An attempt that has failed."
@@ -2695,6 +2759,34 @@ components:
       properties:
         message: {"type": "string", "description": "It is in base64."}
         "fence": {"type": "integer", "format": "int64", "description": "A worker must send it."}
+    LeftFiles:
+      "type": "object"
+      description: "A table that was dropped without a purge."
+      additionalProperties: true
+      required: ["table-uuid", "location", "deleted-at", "namespace", "name", "bytes"]
+      properties:
+        table-uuid: {"type": "string"}
+        location: {"type": "string"}
+        deleted-at: {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
+        "name": {"type": "string"}
+        "bytes": {"type": "integer", "format": "int64", "description": "It counts the files of the last snapshot, and is 0 if the writer did not."}
+        expiration-date: {"type": "string", "description": "It is present while the table can be restored."}
+    LeftFilesList:
+      "type": "object"
+      description: "A page of tables that were dropped without a purge."
+      additionalProperties: true
+      required: ["tables", "next-page-token"]
+      properties:
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/LeftFiles"}}
+        next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    LeftFilesTarget:
+      "type": "object"
+      description: "The dropped table to purge."
+      additionalProperties: true
+      required: ["table-uuid"]
+      properties:
+        table-uuid: {"type": "string"}
     LogLine:
       "type": "object"
       description: "A line of a task's log."
@@ -2761,7 +2853,7 @@ components:
       properties:
         "owned": {"type": "boolean"}
         "why": {"type": "string", "description": "It says why the cluster is not the owner."}
-        imported-tables: {"type": "integer", "format": "int64", "description": "It counts the imported tables that are not taken over yet."}
+        imported-tables: {"type": "integer", "format": "int64", "description": "It counts the imported and exported tables that are not taken over yet."}
     PartitionOffset:
       "type": "object"
       description: "Where a partition is read next."
@@ -3517,11 +3609,12 @@ components:
       "type": "object"
       description: "A table, and what another catalog may have committed to it."
       additionalProperties: true
-      required: ["namespace", "name", "imported"]
+      required: ["namespace", "name", "imported", "exported"]
       properties:
         namespace: {"type": "array", "items": {"type": "string"}, "description": "Each item is one level."}
         "name": {"type": "string"}
         imported: {"type": "boolean"}
+        exported: {"type": "boolean"}
         unfinished: {"type": "boolean", "description": "It is true if an import has not copied all partitions. Such a table cannot be taken over."}
         metadata-location: {"type": "string", "description": "It is present if the folder has a newer metadata file than the catalog knows."}
         newer-metadata-location: {"type": "string", "description": "It is present if the folder has a newer metadata file than the catalog knows."}
@@ -3540,7 +3633,7 @@ components:
       additionalProperties: true
       properties:
         warehouse: {"type": "boolean"}
-        tables: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}, "description": "Name at most 1,000 imported tables."}
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/Identifier"}, "description": "Name at most 1,000 imported or exported tables."}
     "Task":
       "type": "object"
       description: "A task. Fields that are 0, false or empty are left out."
@@ -3743,9 +3836,10 @@ components:
       "type": "object"
       description: "What earlier checks of the table's files have left for the next one."
       additionalProperties: true
-      required: ["accepted-ms", "awaits-restore"]
+      required: ["accepted-ms", "copied-ms", "awaits-restore"]
       properties:
         accepted-ms: {"type": "integer", "format": "int64", "description": "Files that were written again up to this time are accepted. It is 0 if there are none."}
+        copied-ms: {"type": "integer", "format": "int64", "description": "A copy or a replica may have restored files up to this time. It is 0 if none has run."}
         awaits-restore: {"type": "boolean", "description": "The last check has found damage, so a file that was written since counts as restored if it agrees with its manifest."}
     Warehouse:
       "type": "object"

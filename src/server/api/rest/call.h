@@ -212,7 +212,7 @@ struct table_place {
     bool is_shared;      /* files of other tables may be there: clients get no keys for it */
     bool is_no_file;     /* as in struct access_scope */
     enum access_scratch scratch;
-    bool may_delete;     /* the caller gets to delete files there, if it may write the table */
+    bool may_delete; /* the caller gets to delete files there, if it may write the table */
     struct storage_profile profile; /* with its secrets */
 };
 /* credentials.c: checks response.table_location against the warehouse as it is now, and reads the

@@ -12,9 +12,9 @@
 #include "state/catalog/lookup.h"
 #include "state/kv/cluster_version.h"
 
+/* Twice the size of a log entry. A larger file could not be registered. */
 enum { METADATA_FILE_MAX_BYTES = 128 << 20 };
 
-/* Twice the size of a log entry. A larger file could not be registered. */
 /* The journal is asked, so a table whose files are missing for another reason can still be
  * registered, and then repaired. */
 static status check_not_deleted(struct api_call *call, const struct catalog_warehouse *warehouse,

@@ -199,9 +199,8 @@ static status copy_and_commit(struct work *work)
     order->plan.files = work->files;
     if (is_ok(result))
         result = order->commit(order, work->diag);
-    work->diag = &ignored; /* What follows does not change the outcome. */
-    if (is_ok(result))
-        (void)is_ok(make_folders(work));
+    if (is_ok(result) && !is_ok(make_folders(work))) /* The restore has happened nevertheless. */
+        diag_reset(work->diag);
     for (size_t i = 0; i < work->count && !is_ok(result) && result.code != STATUS_COMMIT_UNKNOWN;
          i++)
         if (!is_ok(hive_leftovers_finish(order->leftovers, &order->warehouse, &work->copies[i], 1,

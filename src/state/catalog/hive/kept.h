@@ -35,7 +35,8 @@ struct catalog_hive_return {
     uint64_t files;     /* that were copied */
 };
 
-/* Where the files of a leftover must move, and for whom. *out is empty if they are to be deleted. */
+/* Where the files of a leftover must move, and for whom. *out is empty if they are to be
+ * deleted. */
 status catalog_kept_destination(struct catalog_context *context,
                                 const struct catalog_leftover *leftover, struct str *out,
                                 uint64_t *out_dropped);

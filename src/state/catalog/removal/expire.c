@@ -7,7 +7,8 @@
  * (maintenance/retention.h). The history window is a floor under them (history/window.h), and
  * snapshots that arrived with the table stay until somebody has chosen a retention.
  *
- * The table may change between the choice and the commit. So the commit itself refuses to remove a snapshot that a branch or tag names by then.
+ * The table may change between the choice and the commit. So the commit itself refuses to remove a
+ * snapshot that a branch or tag names by then.
  */
 #include "state/catalog/administration.h"
 #include "state/catalog/history/window.h"

@@ -11,8 +11,9 @@
  *     files stay for the rest of its time, and it can be restored when the place is free again.
  * Y3  In the same way it stops being a guest of the folders of its write.*.path.
  * Y4  A table that a point keeps steps aside too. After its undrop time a table does so in any
- *     warehouse, because it would be gone without the point or the window. But a new table's search for orphan
- *     files would delete its files, so the point refuses a new table as it refuses a drop.
+ *     warehouse, because it would be gone without the point or the window. But a new table's search
+ *     for orphan files would delete its files, so the point refuses a new table as it refuses a
+ *     drop.
  */
 #include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/history/window.h"
