@@ -330,7 +330,9 @@ status world_hive_apply(struct command *command, struct command_context *context
     case HIVE_UNDROP:
     case HIVE_RETURN: return restore(catalog, wish);
     case HIVE_DISCARD: return discard(catalog);
-    case HIVE_EXPIRE: return catalog_dropped_expire(catalog, STR(""), wish->id);
+    case HIVE_EXPIRE:
+        catalog->is_below_window = true;
+        return catalog_dropped_expire(catalog, STR(""), wish->id);
     case HIVE_RESERVE:
     case HIVE_TAKE:
     case HIVE_END: return step_leftover(catalog, wish);

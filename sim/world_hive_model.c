@@ -113,6 +113,7 @@ static int32_t drop(struct hive_model *model, const struct hive_wish *wish)
     if (table.is_protected && !wish->forces && !table.is_iceberg)
         return STATUS_PROTECTED;
     model->shown.named[wish->name] = (struct hive_table){0};
+    table.is_protected = false;
     if (table.is_iceberg) { /* Its drop is always forced, and keeps the files. */
         if (model->kept_ms[table.folder] != 0)
             model->kept_ms[table.folder] = model->now_ms;

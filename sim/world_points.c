@@ -199,11 +199,20 @@ static status rename_table(struct change *change)
                 NAMES_OF(to));
 }
 
+static bool goes_below(struct change *change)
+{
+    if (change->world->points == NULL || below(change, 5) != 0)
+        return false;
+    change->world->points->below[change->number] = change->catalog->stamp;
+    return true;
+}
+
 static status drop_table(struct change *change)
 {
     struct catalog_request request = {.op = CATALOG_TABLE_DROP, .ident = any_name(change)};
     request.purge = below(change, 2) == 0;
     request.force = below(change, 4) == 0;
+    request.below_window = goes_below(change);
     return send(change, request, STR(""));
 }
 
@@ -301,7 +310,8 @@ static status restore(struct change *change)
 
 static status expire(struct change *change)
 {
-    const struct catalog_expiry_rules rules = {.older_than_ms = UINT64_C(1) << 50};
+    const struct catalog_expiry_rules rules = {.older_than_ms = UINT64_C(1) << 50,
+                                               .is_below_window = goes_below(change)};
     struct catalog_response response;
     struct catalog_expiry expiry;
     struct catalog_ident table;

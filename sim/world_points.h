@@ -14,6 +14,10 @@
  * P2  No file is given up that a point needs: while it lasts, no snapshot of its branches and tags
  *     is removed, and none of its tables.
  * P3  After a restore, its scope equals the moment.
+ * P4  The same as P2 holds for every moment within the history window, unless a request says
+ *     that it goes below the window.
+ * P5  An expiry with an age of zero would remove every snapshot that P2 and P4 do not keep, unless
+ *     it was added within the window.
  *
  * Restores of pipelines are in world_streams.h.
  */

@@ -43,6 +43,7 @@ struct world_points {
     bool is_set_up;
     bool is_upgraded; /* the cluster may keep a history */
     struct history_round round;
+    hlc_stamp below[POINTS_CHANGES_MAX + 1]; /* by change: when it went below the window */
     struct kv_overlay *rows;
     struct arena row_arena, scratch;
     struct points_picture pictures[POINTS_CHANGES_MAX + 1]; /* the first is empty */

@@ -4,6 +4,7 @@
  * world_points.h.
  */
 #include "sim/world_points_internal.h"
+#include "state/catalog/administration.h"
 #include "state/kv/cluster_version.h"
 #include "state/kv/keys.h"
 
@@ -110,24 +111,100 @@ static bool apply_rows(struct world_points *points, struct kv_payload payload)
     return is_of_catalog;
 }
 
-/* P2: the newest entry has taken nothing from the point. */
-static void check_kept(struct world *world, const struct point *point, hlc_stamp now)
+enum { NAMES_IN_ALL = POINTS_NAMESPACES * POINTS_NAMES };
+
+static const struct points_object *object_at(const struct points_picture *picture, size_t at)
+{
+    return &picture->namespaces[at / POINTS_NAMES].named[at % POINTS_NAMES];
+}
+
+/* P2, P4: the newest entry has taken nothing from the picture. With NULL the window keeps it. */
+static void check_kept(struct world *world, const struct points_picture *picture,
+                       const struct point *point, hlc_stamp now)
 {
     const struct world_points *points = world->points;
-    const struct points_picture *picture = picture_at(points, point->stamp);
-    for (size_t at = 0; at < (size_t)POINTS_NAMESPACES * POINTS_NAMES; at++) {
-        const struct points_object *object =
-            &picture->namespaces[at / POINTS_NAMES].named[at % POINTS_NAMES];
-        if (object->id == 0 || !covers(point, at / POINTS_NAMES, object->id))
+    const char *rule = point != NULL ? "points-P2" : "points-P4";
+    struct str keeper = point != NULL ? point->name : STR("the window");
+    for (size_t at = 0; at < NAMES_IN_ALL; at++) {
+        const struct points_object *object = object_at(picture, at);
+        if (object->id == 0 || (point != NULL && !covers(point, at / POINTS_NAMES, object->id)))
             continue;
         if (points->ended[object->id].value == now.value)
-            world_fail(world, "points-P2", "object %" PRIu64 " of the point %.*s is removed",
-                       object->id, STR_ARG(point->name));
+            world_fail(world, rule, "object %" PRIu64 " of %.*s is removed", object->id,
+                       STR_ARG(keeper));
         for (size_t i = 0; i < POINTS_REFS && points->ended[object->id].value == 0; i++)
             if (points->expired[object->refs[i]].value == now.value)
-                world_fail(world, "points-P2", "snapshot %" PRIu64 " of the point %.*s is removed",
-                           object->refs[i], STR_ARG(point->name));
+                world_fail(world, rule, "snapshot %" PRIu64 " of %.*s is removed", object->refs[i],
+                           STR_ARG(keeper));
     }
+}
+
+static const struct points_picture *picture_after(const struct world_points *points, uint64_t ms)
+{
+    size_t at = points->newest;
+    while (at > 0 && hlc_ms(points->pictures[at].stamp) > ms)
+        at--;
+    return &points->pictures[at];
+}
+
+/* Takes the table's branches and tags out of `ret_ids`. NULL: the picture lacks the table. */
+static const struct points_object *spare_named(const struct points_picture *picture, uint64_t table,
+                                               uint64_t *ret_ids)
+{
+    for (size_t at = 0; at < NAMES_IN_ALL; at++) {
+        const struct points_object *object = object_at(picture, at);
+        for (size_t i = 0; object->id == table && i < POINTS_REFS; i++)
+            ret_ids[object->refs[i] / 64] &= ~(UINT64_C(1) << object->refs[i] % 64);
+        if (object->id == table)
+            return object;
+    }
+    return NULL;
+}
+
+/* P5 */
+static void check_unneeded(struct sight *sight, size_t at, uint64_t earliest_ms)
+{
+    const struct world_points *points = sight->world->points;
+    const struct points_picture *picture = &points->pictures[points->newest];
+    const struct points_picture *first = picture_after(points, earliest_ms - 1);
+    const struct catalog_expiry_rules rules = {.older_than_ms = UINT64_C(1) << 50};
+    const struct catalog_ident name = points_ident(at / POINTS_NAMES, at % POINTS_NAMES);
+    const struct points_object *then = NULL;
+    struct points_object unneeded = *object_at(picture, at);
+    struct catalog_expiry expiry;
+    if (unneeded.refs[0] == 0)
+        return;
+    for (; picture > points->pictures && (picture >= first || then == NULL); picture--) {
+        const struct points_object *shown = spare_named(picture, unneeded.id, unneeded.snapshots);
+        then = picture <= first ? shown : NULL;
+    }
+    for (size_t i = 0; i < sight->point_count; i++)
+        (void)spare_named(picture_at(points, sight->points[i].stamp), unneeded.id,
+                          unneeded.snapshots);
+    must(sight, catalog_expiry_find(&sight->context, sight->warehouse.name, &name, &rules,
+                                    POINTS_SNAPSHOTS_MAX, &expiry));
+    sight->world->result->rare[SIM_RARE_WORLD_POINTS_SPARED] += expiry.in_window > 0;
+    for (size_t i = 0; i < expiry.snapshot_count; i++)
+        unneeded.snapshots[expiry.snapshots[i] / 64] &= ~(UINT64_C(1) << expiry.snapshots[i] % 64);
+    for (size_t i = 0; then != NULL && i < COUNTOF(unneeded.snapshots); i++)
+        if ((unneeded.snapshots[i] & then->snapshots[i]) != 0)
+            world_fail(sight->world, "points-P5", "table %" PRIu64 " keeps an unneeded snapshot",
+                       unneeded.id);
+}
+
+static void check_window(struct sight *sight, hlc_stamp now)
+{
+    const struct world_points *points = sight->world->points;
+    uint64_t earliest_ms = history_earliest_ms(&sight->warehouse, hlc_ms(now));
+    if (earliest_ms == 0 || earliest_ms > hlc_ms(now))
+        return;
+    for (size_t i = 1; i <= points->changes; i++)
+        if (points->below[i].value == now.value)
+            return;
+    for (const struct points_picture *picture = picture_after(points, earliest_ms);
+         picture < &points->pictures[points->newest]; picture++)
+        check_kept(sight->world, picture, NULL, now);
+    check_unneeded(sight, points->newest % NAMES_IN_ALL, earliest_ms);
 }
 
 void world_points_committed(struct world *world, struct kv_payload payload)
@@ -155,7 +232,9 @@ void world_points_committed(struct world *world, struct kv_payload payload)
     }
     for (size_t i = 0; i < sight.point_count; i++)
         if (sight.points[i].expires_ms > hlc_ms(payload.stamp))
-            check_kept(world, &sight.points[i], payload.stamp);
+            check_kept(world, picture_at(points, sight.points[i].stamp), &sight.points[i],
+                       payload.stamp);
+    check_window(&sight, payload.stamp);
 }
 
 /* --- reads of the past --- */

@@ -315,10 +315,10 @@ def stored(table):
 
 
 def expire(target, namespace, **more):
-    """Runs expire-snapshots; returns the task when it has ended."""
+    """Runs expire-snapshots below the history window; returns the task when it has ended."""
     task = submitted(target, kind="expire-snapshots", queue="catalog",
                      input={"warehouse": target.prefix.strip("/"), "namespace": [namespace],
-                            "table": "t", **more})
+                            "table": "t", "below-window": True, **more})
     until(lambda: state(target, task)["state"] in ("done", "parked"))
     return state(target, task)
 
@@ -374,7 +374,7 @@ def test_whole_warehouse_by_its_properties(target):
         for i in range(4):
             table.append(numbers(i))
     submitted(target, kind="expire-snapshots", queue="catalog",
-              input={"warehouse": target.prefix.strip("/")})
+              input={"warehouse": target.prefix.strip("/"), "below-window": True})
 
     def count(name):
         return len(catalog.load_table((namespace, name)).metadata.snapshots)
@@ -419,7 +419,7 @@ def test_more_snapshots_than_one_task_removes(target):
         assert answer.status == 200, answer
         table = {} if is_for_all else {"namespace": [namespace], "table": "t"}
         submitted(target, kind="expire-snapshots", queue="catalog", unique=target.name("unique"),
-                  input={"warehouse": target.prefix.strip("/"), **table})
+                  input={"warehouse": target.prefix.strip("/"), "below-window": True, **table})
         until(lambda at=path: len(target.v1("GET", at).json["metadata"]["snapshots"]) == 1)
 
 
@@ -515,14 +515,14 @@ def test_nothing_is_removed_in_doubt(target):
     refused("not all files that the tables there need are known")
 
 
-@needs_node
+@as_admin
 def test_a_dropped_table_keeps_its_files(target):
     """Dropped without its files, and another one made in the same place: they are no orphans."""
     namespace, catalog = target.namespace(), target.catalog()
     table = catalog.create_table((namespace, "t"), schema=numbers(0).schema)
     table.append(numbers(0))
     old, soon = table.metadata_location, int(time.time() * 1000) + 5000
-    catalog.drop_table((namespace, "t"))
+    target.v1("DELETE", f"/namespaces/{namespace}/tables/t?below-window=true")
     again = catalog.create_table((namespace, "t"), numbers(0).schema, location=table.location())
     again.append(numbers(0))
     before = stored(table)

@@ -92,9 +92,9 @@ def test_warehouse_life(target):
     assert_error(manage(target, "DELETE", f"/warehouse/{name}"), 409,
                  "WarehouseNotEmptyException")
     assert drop(target, name, "a", "t", "?purgeRequested=true").status == 204
-    until(lambda: manage(target, "GET", f"/warehouse/{name}/purges").json == {"purges": []})
     assert target.send("DELETE", f"/v1/{name}/namespaces/a").status == 204
-    assert manage(target, "DELETE", f"/warehouse/{name}").status == 204
+    assert_error(manage(target, "DELETE", f"/warehouse/{name}"), 409, "ProtectedObjectException")
+    assert manage(target, "DELETE", f"/warehouse/{name}?below-window=true").status == 204
     assert_error(manage(target, "GET", f"/warehouse/{name}"), 404, "NoSuchWarehouseException")
 
 
@@ -212,7 +212,8 @@ def test_undrop_over_a_restart(target):
 
 @needs_node
 def test_the_time_of_a_dropped_table_ends(target):
-    name, _ = warehouse(target, **{"delete-profile": {"type": "soft", "expiration-seconds": 1}})
+    name, _ = warehouse(target, **{"delete-profile": {"type": "soft", "expiration-seconds": 1},
+                                   "history-seconds": 2})
     made = table(target, name, "a", "t")
     file = urllib.parse.urlsplit(made["metadata-location"]).path
     assert drop(target, name, "a", "t", "?purgeRequested=true").status == 204
@@ -243,7 +244,7 @@ def test_a_killed_purge_goes_on(_target):
         with open(stranger, "w", encoding="ascii") as file:
             file.write("stays")
         assert len(os.listdir(metadata)) > 80
-        assert drop(target, name, "a", "t", "?purgeRequested=true").status == 204
+        assert drop(target, name, "a", "t", "?purgeRequested=true&below-window=true").status == 204
         purges = f"/warehouse/{name}/purges"
         assert manage(target, "GET", purges).json["purges"][0]["purge"]
         for left in (70, 30):

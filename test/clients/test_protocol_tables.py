@@ -543,15 +543,13 @@ def test_unknown_members_are_kept(target):
 
 
 @reference_differs("drops the ref silently")
-def test_expiring_the_head_of_a_ref_is_a_conflict(target):
+def test_the_head_of_a_ref_does_not_expire(target):
     name = target.namespace()
     target.table(name)
     append(target, name, "t", 1, 1)
     append(target, name, "t", 2, 2, 1)
-    assert_error(commit(target, name, "t", [{"action": "remove-snapshots", "snapshot-ids": [2]}]),
-                 409, "CommitFailedException")
-    answer = commit(target, name, "t", [{"action": "remove-snapshots", "snapshot-ids": [1]}])
-    assert answer.status == 200, answer
+    answer = commit(target, name, "t", [{"action": "remove-snapshots", "snapshot-ids": [2]}])
+    assert answer.json["metadata"]["current-snapshot-id"] == 2, answer
 
 
 # --- idempotency ---

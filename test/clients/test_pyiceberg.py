@@ -19,7 +19,8 @@ from pyiceberg.types import (DoubleType, IntegerType, ListType, LongType, MapTyp
 from pyiceberg.view.metadata import SQLViewRepresentation, ViewVersion
 
 import files
-from harness import Skip, reference_differs
+from harness import Skip, Target, reference_differs, single_node
+from test_manage import warehouse
 
 SIMPLE = pa.schema([pa.field("id", pa.int64(), nullable=False), ("name", pa.string()),
                     ("score", pa.int32())])
@@ -39,6 +40,14 @@ def make(target, schema=SIMPLE, name="t", namespace=None, **more):
     catalog = target.catalog()
     namespace = namespace or target.namespace("py")
     return catalog, catalog.create_table((namespace, name), schema=schema, **more)
+
+
+def without_window(target):
+    """Other catalogs have no history window, so a test of all catalogs needs none in tarn."""
+    if target.node is None:
+        return target
+    name, _ = warehouse(target, **{"history-seconds": 0})
+    return Target(target.uri, name, node=target.node)
 
 
 def ids(table, **scan):
@@ -236,8 +245,9 @@ def test_drop_and_register(target):
     assert ids(back) == [1, 2, 3]
 
 
+@single_node
 def test_purge_removes_the_files(target):
-    catalog, table = make(target)
+    catalog, table = make(without_window(target))
     table.append(rows(1, 2))
     data = [files.path(task.file.file_path) for task in table.scan().plan_files()]
     assert data and all(files.exists(path) for path in data)
@@ -408,8 +418,9 @@ def test_rollback(target):
            lambda: table.manage_snapshots().rollback_to_snapshot(12345).commit())
 
 
+@single_node
 def test_expire_snapshots(target):
-    catalog, table = make(target)
+    catalog, table = make(without_window(target))
     for number in range(4):
         table.append(rows(number))
     old = [snapshot.snapshot_id for snapshot in table.snapshots()][:3]

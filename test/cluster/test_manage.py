@@ -53,6 +53,7 @@ def test_undrop_with_another_leader(group):
     made = [make_table(nodes[0], name) for name in ("kept", "lost")]
     for name, seconds in (("kept", 3600), ("lost", 4)):
         code, answer = manage(group.followers()[0], "POST", "/lake", {
+            "history-seconds": 1,
             "delete-profile": {"type": "soft", "expiration-seconds": seconds}})
         expect(code == 200, f"update through a follower: {code} {answer}")
         code, answer = request(nodes[0].api, "DELETE",

@@ -86,7 +86,7 @@ def test_an_expiry_during_the_copy_makes_it_load_the_table_again():
     task = submit(source, target, **{"bytes-per-second": 3 * files.size(old[0])})
     until(lambda: data_files(target), "a file is copied")
     source.table("t").overwrite(rows(9))
-    source.tarn("table", "expire", "ns.t", "--older-than", "0s", "--keep", "1", "--grace", "0s",
+    source.tarn("table", "expire", "ns.t", "--older-than", "0s", "--below-window", "--grace", "0s",
                 "--yes")
     for each in filter(files.exists, old):  # The test does not wait for the purge.
         files.remove(each)

@@ -44,7 +44,7 @@ def test_writers_go_on_and_lose_nothing():
     written = sorted(each for writer in writers for each in writer.result())
     assert all(map(files.exists, old))
     (dropped,) = source.admin.json("undrop", "ls")
-    source.admin.tarn("undrop", "expire", dropped["id"], "--yes")
+    source.admin.tarn("undrop", "expire", dropped["id"], "--below-window", "--yes")
     until(lambda: not any(map(files.exists, old)), "the old files are deleted")
     assert target.ids("t") == [*range(5), *written]
     assert not [key for key in target.table("t").properties if key.startswith("tarn.copy.")]

@@ -77,8 +77,10 @@ def test_following_all_advice_frees_the_promised_bytes():
             promised = dict.fromkeys(quirks, 0)
             for each in savings:
                 promised[each["table"].removeprefix("ns.")] += each["bytes"]
-                for command in filter(None, (each["command"], each.get("then"))):
-                    follow(lake.admin, command)
+                follow(lake.admin, each["command"])
+            lake.pass_days(6)  # The history window keeps what was dropped.
+            for command in filter(None, (each.get("then") for each in savings)):
+                follow(lake.admin, command)
             lake.pass_days(2)  # Deletions wait for a day.
             freed = {}
 

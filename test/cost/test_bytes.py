@@ -101,7 +101,7 @@ def all_formats(lake, chance):
     until(lambda: sorted(lake.as_iceberg("hudi")["id"].to_pylist()) == sorted(hudi.ids()),
           "Hudi")
     lake.rewrite("shared")
-    lake.tarn("table", "expire", "ns.plain", "--older-than", "1ms")
+    lake.tarn("table", "expire", "ns.plain", "--older-than", "1ms", "--below-window", "--yes")
     lake.admin.tarn("warehouse", "update", "lake", "--undrop-seconds", "3600")
     dropped = listed_bytes(lake.folder("gone")) + listed_bytes(lake.folder("purged"))
     lake.tarn("table", "drop", "ns.gone", "--yes")
@@ -221,7 +221,7 @@ def test_files_that_tables_share():
         lake.tarn("table", "orphans", "ns.owner", "--grace", "0s")
         for name in ("owner", "first"):
             last = files.path(lake.table(name).metadata_location)
-            lake.tarn("table", "drop", f"ns.{name}", "--purge", "--yes")
+            lake.admin.tarn("table", "drop", f"ns.{name}", "--purge", "--below-window", "--yes")
             until(lambda last=last: not files.exists(last), f"{name} is purged")
         assert [ids(lake.with_keys(name).scan().to_arrow())
                 for name in ("borrower", "second")] == [[2], [3]]

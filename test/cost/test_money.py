@@ -120,6 +120,7 @@ def test_advice_comes_true():
         run("orphans", "--grace", "0s")
         run("drop-ref", "--yes")
         run("unused-table", "--yes")
+        lake.pass_days(6)  # The history window keeps the dropped table.
         until(lambda: sum(sizes[each] for each in sizes if not files.exists(each)) == freed,
               "the expiry frees what its dry run has said")
         wanted = freed + 50000 + by_kind["unused-table"]["bytes"]

@@ -191,7 +191,7 @@ def test_delta_keeps_its_versions_after_expiry_and_adoption():
         for each in first:
             files.age(each, time.time() - 4 * 86400)
         assert lake.task("expire-snapshots", "theirs",
-                         **{"older-than-ms": 2**50})["removed-snapshots"] == 1
+                         **{"older-than-ms": 2**50, "below-window": True})["removed-snapshots"] == 1
         lake.tarn("table", "adopt", "ns.theirs")
         assert "Delta's readers may need" in lake.tarn("table", "orphans", "ns.theirs")
         assert ids(query(delta_at(folder, version=0))) == [1]

@@ -28,6 +28,7 @@ from node import TARN  # noqa: E402
 RECORD = HERE / "counts.toml"
 TOOLS = runner.ROOT / "build/valgrind/bin"
 TOLERANCE = 0.05
+COMMITS = 50  # in a round
 ROUNDS = 2  # the lesser one counts, since timers only ever add
 # How often a thread waits or looks at the clock depends on the machine's speed.
 WAITS = re.compile(r"futex|epoll_p?wait|poll|clock_|nanosleep|sched_yield|gettimeofday|sys_time")
@@ -62,7 +63,8 @@ class Counted:
     def __init__(self, lake):
         self.folder, (self.node,) = pathlib.Path(lake.world.folder), lake.world.nodes
         large.make(lake, "large", 2000)
-        for name in "committed", "loaded":
+        committed = [f"committed{number:03}" for number in range(COMMITS * (ROUNDS + 1))]
+        for name in *committed, "loaded":
             lake.call("POST", "/v1/lake/namespaces/ns/tables", {"name": name, "schema": {
                 "type": "struct", "fields": [{"id": number, "name": f"c{number}", "type": "long",
                                               "required": False} for number in range(1, 21)]}})
@@ -70,6 +72,9 @@ class Counted:
         self.connect()
         for _ in range(100):
             self.commit("loaded")
+        for name in committed * 9:
+            self.commit(name)
+        self.committed = iter(committed)
         self.node.stop()
         self.node.command[:0] = map(str, valgrind(self.folder))
         library, switch = self.folder / "no_timers.so", self.folder / "switch"
@@ -100,10 +105,10 @@ class Counted:
         assert answer.status == 200, content
         return content
 
-    def commit(self, name="committed"):
-        """The table keeps ten snapshots, so each commit is the same work."""
+    def commit(self, name=None):
+        """Without a name it adds the tenth snapshot to a table, so each commit is the same work."""
+        name = name or next(self.committed)
         number = self.numbers[name] = self.numbers.get(name, 0) + 1
-        old = [{"action": "remove-snapshots", "snapshot-ids": [number - 10]}]
         self.ask("POST", name, {
             "requirements": [{"type": "assert-ref-snapshot-id", "ref": "main",
                               "snapshot-id": number - 1 or None}],
@@ -113,7 +118,7 @@ class Counted:
                 "manifest-list": f"file:///nowhere/snap-{number:06}.avro",
                 **({"parent-snapshot-id": number - 1} if number > 1 else {})}},
                 {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
-                 "snapshot-id": number}, *old * (name == "committed" and number > 10)]})
+                 "snapshot-id": number}]})
 
     def load(self):
         assert self.ask("GET", "loaded").count(b"manifest-list") == 100
@@ -210,7 +215,7 @@ def main():
         node = functools.cache(lambda: runner.of_suite(lambda: Counted(stack.enter_context(
             Compactions("--maintenance", "off", "--measure-every", "0s", "--threads", "1",
                         is_production=False)))))
-        works = runner.chosen({"commit": lambda: node().count(repeated(node().commit), 50),
+        works = runner.chosen({"commit": lambda: node().count(repeated(node().commit), COMMITS),
                                "load": lambda: node().count(repeated(node().load), 100),
                                "etcd-write": lambda: node().count(node().puts, 150),
                                "plan": lambda: node().count(repeated(node().plan), 2),

@@ -164,7 +164,7 @@ def test_shared(world):
     # What already lies together gets none either when it is forbidden again.
     assert not call(storage, "POST", {"shared-locations": False})[2]["shared-locations"]
     assert call(f"{url}/t", headers=asks)[2]["config"] == NO_KEYS
-    assert call(f"{url}/x", "DELETE")[0] == 204
+    assert call(f"{url}/x?below-window=true", "DELETE")[0] == 204
     assert call(f"{url}/t", headers=asks)[2]["config"]["s3.session-token"]
 
 

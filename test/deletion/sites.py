@@ -81,6 +81,7 @@ class Site:
 
     is_guarded = is_new = True
     default_undrop = "0s"
+    window_s = 0  # Most tests are about what happens after the history window.
 
     def __init__(self, stack, folder, store, count, name="n"):
         self.stack, self.folder, self.store, self.token = stack, folder, store, ""
@@ -121,8 +122,9 @@ class Site:
             self.token = self.ask(self.nodes[0].uri + "/management/v1/access/init",
                                   {"name": "admin", "enabled": True})[1]["token"]
         if self.is_new:
-            self.tarn("ns create shop")
-            self.tarn("ns create shop --warehouse other")
+            for name in ("lake", "other"):
+                self.tarn(f"warehouse update {name} --history-seconds {self.window_s}")
+                self.tarn(f"ns create shop --warehouse {name}")
             self.is_new = False
         return self
 
@@ -239,11 +241,11 @@ class Site:
 
 
 @contextlib.contextmanager
-def started(count=3, is_s3=True, is_guarded=True, keeps_drops=False, proxy_class=None):
+def started(count=3, is_s3=True, is_guarded=True, keeps_drops=False, proxy_class=None, window_s=0):
     with contextlib.ExitStack() as stack:
         folder = os.path.realpath(runner.scratch("tarn-deletion-"))
         site = Site(stack, folder, Store(stack, folder, is_s3, proxy_class), count)
-        site.is_guarded = is_guarded
+        site.is_guarded, site.window_s = is_guarded, window_s
         site.default_undrop = None if keeps_drops else site.default_undrop
         yield site.start()
 

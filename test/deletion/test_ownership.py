@@ -31,7 +31,7 @@ def deletes_nothing(copy, name):
 
 def purges_a_later_table(copy):
     """In a warehouse that it does own. Its queue has then come to the earlier purges, too."""
-    copy.tarn("warehouse create own")  # in a local folder
+    copy.tarn("warehouse create own --history-seconds 0")  # in a local folder
     copy.tarn("ns create shop --warehouse own")
     (file,) = data_files(copy.filled("later", 1, warehouse="own"))
     assert os.path.exists(file.removeprefix("file://"))
@@ -122,7 +122,7 @@ def test_a_warehouse_is_dropped_and_made_again():
     with started(1, is_s3=False) as site:
         for _ in range(2):
             table = site.filled("t", 1, warehouse="other")
-            site.tarn("table drop shop.t --purge --yes --warehouse other")
+            site.tarn("table drop shop.t --purge --below-window --yes --warehouse other")
             site.settle("other")
             assert not site.store.below(table.location())
             site.tarn("ns drop shop --warehouse other --yes")

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Random histories. The model has the data files of every snapshot and of every Hive table.
 
-After each step no needed file is missing. At the end, a table's folder has no data file that nobody
-needs.
+After each step no needed file is missing, and every moment within the history window has its files.
+After the window, no data file is left that nobody needs.
 """
 
+import datetime
 import json
 import os
 import random
@@ -20,13 +21,14 @@ from thrift.Thrift import TException
 from waiting import until
 
 SEED = int(os.environ.get("DELETION_SEED", "1"))
-STEPS = int(os.environ.get("DELETION_STEPS", "600" if runner.LONG else "60"))
+STEPS = int(os.environ.get("DELETION_STEPS", "600" if runner.LONG else "80"))
+WINDOW_S = 8
 
 
 class Iceberg:
     def __init__(self, name, warehouse):
         self.name, self.warehouse = name, warehouse
-        self.snapshots, self.tagged, self.current = {}, set(), None
+        self.snapshots, self.refs, self.current = {}, {}, None
         self.has_policy = False
 
     def files(self):
@@ -43,6 +45,9 @@ class History:
         self.delta = site.filled("delta", properties={"delta-log.enabled": "true",
                                                       "delta-log.writers": "catalog"})
         self.delta_files, self.delta_newest = set(), None  # Delta keeps all of them for a week
+        self.moments = {}  # time in ms: {(warehouse, table): {ref: files}}
+        self.dropped_hive = {}  # name: the time of the drop, and the files
+        self.committed, self.borrowed = set(), set()  # all files that ever were
 
     def fresh(self):
         self.number += 1
@@ -65,6 +70,28 @@ class History:
                 plan = table.scan(snapshot_id=each.snapshot_id).plan_files()
                 model.snapshots[each.snapshot_id] = {task.file.file_path for task in plan}
         model.current = table.metadata.current_snapshot_id
+        model.refs = {name: ref.snapshot_id for name, ref in table.refs().items()}
+
+    def note_expiry(self, model):
+        """The catalog says which snapshots are gone. `check` finds out if they were too many."""
+        table = self.site.catalog(model.warehouse).load_table(f"shop.{model.name}")
+        left = {each.snapshot_id for each in table.snapshots()}
+        assert left >= set(model.snapshots if model.has_policy else model.refs.values())
+        model.snapshots = {each: model.snapshots[each] for each in left}
+        self.settle(model.warehouse)
+
+    def dropped(self, warehouse):
+        return json.loads(self.site.tarn(f"undrop list --warehouse {warehouse} -o json"))
+
+    def settle(self, warehouse):
+        """Has the files of expired snapshots deleted now, and leaves dropped tables their time."""
+        route = f"/management/v1/warehouse/{warehouse}"
+        for each in self.dropped(warehouse):
+            if each["type"] == "snapshots":
+                self.site.ask(f"{self.site.node().uri}{route}/deleted-tabulars/expire",
+                              {"targets": [{"id": each["id"]}]})
+        until(lambda: self.site.ask(f"{self.site.node().uri}{route}/purges")[1] == {"purges": []},
+              "the purges end")
 
     # --- steps ---
 
@@ -82,25 +109,48 @@ class History:
         model, table = self.pick()
         others = sorted(self.needed() - model.files())
         if others:
-            table.add_files(self.chance.sample(others, min(len(others), 2)))
+            taken = self.chance.sample(others, min(len(others), 2))
+            table.add_files(taken)
+            self.borrowed.update(taken)
             self.note(model, table)
 
     def tag(self):
         model, table = self.pick()
-        if model.current is not None and not model.tagged:
+        if model.current is not None and "kept" not in model.refs:
             table.manage_snapshots().create_tag(model.current, "kept").commit()
-            model.tagged.add(model.current)
+            self.note(model, table)
+
+    def drop_refs(self):
+        model, table = self.pick()
+        if "kept" in model.refs:
+            table.manage_snapshots().remove_tag("kept").commit()
+        if "side" in model.refs:
+            table.manage_snapshots().remove_branch("side").commit()
+        self.note(model, table)
+        self.expire_one(model)
 
     def expire_one(self, model):
+        line = f"table expire shop.{model.name} --warehouse {model.warehouse} --grace 0s"
+        self.site.tarn(f"{line} --older-than 1ms", fails=model.has_policy)
         if model.has_policy:
-            at = f"--warehouse {model.warehouse} --grace 0s"
-            self.site.tarn(f"table expire shop.{model.name} {at}")
-            self.site.tarn(f"table expire shop.{model.name} {at} --older-than 1ms", fails=True)
-            self.site.settle(model.warehouse)
-            return
-        self.site.expire(model.name, model.warehouse)
-        model.snapshots = {each: files for each, files in model.snapshots.items()
-                           if each == model.current or each in model.tagged}
+            self.site.tarn(line)
+        self.note_expiry(model)
+
+    def engine_expiry(self):
+        model, table = self.pick()
+        try:
+            table.maintenance.expire_snapshots().older_than(
+                datetime.datetime.now(datetime.UTC)).commit()
+        except BadRequestError:
+            assert model.has_policy
+        self.note_expiry(model)
+
+    def short_retention(self):
+        model, table = self.pick()
+        table.transaction().set_properties(
+            {"history.expire.max-snapshot-age-ms": "1"}).commit_transaction()
+        self.site.tarn(f"table expire shop.{model.name} --warehouse {model.warehouse} --grace 0s")
+        self.note_expiry(model)
 
     def expire(self):
         self.expire_one(self.pick()[0])
@@ -137,7 +187,7 @@ class History:
             actions.append({"remove": {"path": self.delta_newest, "dataChange": True}})
         grace = self.chance.choice([None, "", "--grace 0s"])
         if grace is not None:
-            site.expire("delta")
+            site.tarn("table expire shop.delta --older-than 1ms --grace 0s")
             site.orphans("delta", grace)
         loaded = until(lambda: (site.ask(site.leader().uri + route)[1]), "the table loads")
         version, now_ms = loaded["latest-table-version"] + 1, time.time_ns() // 10**6 + 1
@@ -163,7 +213,6 @@ class History:
             table.manage_snapshots().create_branch(model.current, "side").commit()
             table.overwrite(rows(self.fresh()), branch="side")
             self.note(model, table)
-            model.tagged.add(table.refs()["side"].snapshot_id)
 
     def policy(self):
         """From now on the table keeps all snapshots, whoever expires them."""
@@ -187,7 +236,7 @@ class History:
         self.icebergs.remove(model)
         if self.chance.random() < 0.4:
             self.site.kill_leader()
-        self.site.settle(model.warehouse)
+        self.settle(model.warehouse)
 
     def partition(self):
         """It lies in an Iceberg table, for which its file is an orphan."""
@@ -208,8 +257,24 @@ class History:
     def hive_drop(self):
         if self.managed:
             name = self.chance.choice(sorted(self.managed))
+            self.dropped_hive[name] = time.time(), self.managed.pop(name)
             self.site.hive().drop_table("shop", name, True)
-            del self.managed[name]
+
+    def hive_undo(self):
+        """A table is dropped, and comes back after one other step."""
+        if not self.managed:
+            self.hive_create()
+        self.hive_drop()
+        name, (dropped_at, files) = self.dropped_hive.popitem()
+        self.chance.choice([self.expire, self.orphans, self.hive_create])()
+        try:
+            (entry,) = (each for each in self.dropped("lake") if each["name"] == f"shop.{name}")
+            self.site.tarn(f"undrop restore {entry['id']}")
+        except (ValueError, AssertionError):
+            if time.time() < dropped_at + WINDOW_S:
+                raise
+        else:
+            self.managed[name] = files
 
     def hive_rename(self):
         if not self.managed:
@@ -238,26 +303,65 @@ class History:
                 copy.tarn(f"table orphans shop.{name[1]} --warehouse {warehouse} --older-than 1ms "
                           "--max-share 100 --yes", fails=True)
                 copy.tarn(f"table drop shop.{name[1]} --warehouse {warehouse} --purge --yes")
-        self.site.settle()
+        self.settle("lake")
         stop_all(copy.nodes)
 
     # --- the whole ---
 
+    def is_in_window(self, moment):
+        return moment > (time.time() - WINDOW_S) * 1000
+
+    def read_moment(self, moment):
+        for (warehouse, name), refs in self.moments[moment].items():
+            table = self.site.catalog(f"{warehouse}@{moment}").load_table(f"shop.{name}")
+            assert refs == {
+                ref: {task.file.file_path for task in table.scan().use_ref(ref).plan_files()}
+                for ref in table.refs()}
+
     def check(self, steps):
+        where = f"seed {SEED}, after {' '.join(steps)}"
+        self.committed |= self.needed()
         missing = [each for each in self.needed() if not self.site.store.has(each)]
-        assert not missing, f"seed {SEED}, after {' '.join(steps)}: {missing} are missing"
+        assert not missing, f"{where}: {missing} are missing"
+        # The log's time lags behind this clock. A read returns only when the log has passed it.
+        time.sleep(0.002)
+        now = time.time_ns() // 10**6
+        self.site.catalog(f"lake@{now}")
+        self.moments[now] = {(each.warehouse, each.name): {
+            ref: each.snapshots[snapshot] for ref, snapshot in each.refs.items()}
+            for each in self.icebergs}
+        for moment, tables in self.moments.items():
+            missing = [file for refs in tables.values() for files in refs.values() for file in files
+                       if not self.site.store.has(file)]
+            assert not (missing and self.is_in_window(moment)), f"{where}: {moment} lacks {missing}"
+        self.moments = {at: each for at, each in self.moments.items() if self.is_in_window(at)}
+        oldest = min((at for at in self.moments if self.is_in_window(at - 1500)), default=None)
+        try:
+            if oldest:
+                self.read_moment(oldest)
+        except Exception as failure:
+            if self.is_in_window(oldest):
+                raise AssertionError(f"{where}: {oldest} cannot be read") from failure
 
     def run(self):
-        weights = {"append": 5, "overwrite": 4, "take": 6, "tag": 1, "expire": 3, "orphans": 1,
+        weights = {"append": 5, "overwrite": 6, "take": 5, "tag": 2, "expire": 3, "orphans": 1,
                    "rename": 1, "purge": 3, "partition": 1, "hive_create": 2, "hive_drop": 1,
-                   "hive_rename": 2, "restore": 1, "slow_writer": 3, "branch": 1, "policy": 1,
-                   "delta_commit": 3}
+                   "hive_rename": 2, "restore": 1, "slow_writer": 3, "branch": 2, "policy": 1,
+                   "delta_commit": 3, "engine_expiry": 3, "drop_refs": 2, "short_retention": 2,
+                   "hive_undo": 2}
         steps = self.chance.choices(list(weights), list(weights.values()), k=STEPS)
         for done, step in enumerate(steps, 1):
             getattr(self, step)()
             self.check(steps[:done])
+        time.sleep(WINDOW_S + 0.5)
         for model in self.icebergs:
             self.expire_one(model)
+            assert model.has_policy or set(model.snapshots) == set(model.refs.values())
+        for warehouse in ("lake", "other"):
+            self.site.settle(warehouse)
+        # A file stays for good if its table has given it up while another table had borrowed it.
+        left = set(filter(self.site.store.has, self.committed - self.borrowed - self.needed()))
+        assert not left | self.site.store.below(f"{self.site.store.root}/lake/_tarn/kept"), left
         for model in self.icebergs:
             self.orphans_of(model)
             table = self.site.catalog(model.warehouse).load_table(f"shop.{model.name}")
@@ -267,5 +371,5 @@ class History:
 
 
 def test_histories():
-    with started() as site:
+    with started(window_s=WINDOW_S) as site:
         History(site, random.Random(SEED)).run()

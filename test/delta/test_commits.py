@@ -144,6 +144,8 @@ def test_a_client_creates_renames_and_drops():
     lake.call("DELETE", f"{UNITY}/tables/lake.made.u")
     assert lake.send("POST", f"{UNITY}/temporary-table-credentials",
                      keys).json()["error_code"] == "TABLE_NOT_FOUND"
+    (dropped,) = (each for each in lake.admin.json("undrop", "list") if each["name"] == "made.u")
+    lake.admin.tarn("undrop", "expire", dropped["id"], "--below-window", "--yes")
     until(lambda: not files.below(folder), "its files are deleted")
 
 

@@ -48,7 +48,13 @@ def creation(location: str, *updates: Json) -> Json:
 
 def undrop_on(admin: Client) -> None:
     admin.ok("POST", MANAGE + "/warehouse/lake",
-             {"delete-profile": {"type": "soft", "expiration-seconds": 3600}})
+             {"delete-profile": {"type": "soft", "expiration-seconds": 604800}})
+
+
+def window_off(admin: Client) -> Client:
+    """For a test of what happens after the history window."""
+    admin.ok("POST", MANAGE + "/warehouse/lake", {"history-seconds": 0})
+    return admin
 
 
 def test_grants_follow_the_object(lab: Lab) -> None:
@@ -73,7 +79,7 @@ def test_grants_follow_the_object(lab: Lab) -> None:
              {"targets": [{"type": "table", "id": old["id"], **ident("shop.back")}]})
     by_table.ok("GET", SHOP + "/tables/back")
     assert by_table.ok("GET", "/v1/lake/namespaces")["namespaces"] == [["shop"]]
-    admin.ok("DELETE", SHOP + "/tables/back?force=true")
+    admin.ok("DELETE", SHOP + "/tables/back?below-window=true")
     by_table.gets(404, "GET", "/v1/lake/namespaces")
     assert admin.ok("POST", MANAGE + "/access/grants", {"subject": "user:b"})["grants"] == []
 
@@ -362,6 +368,7 @@ def nothing_is_being_removed(admin: Client) -> bool:
 
 def test_a_purge_stays_inside_its_table(lab: Lab) -> None:
     admin, eve, victim = borrowed(lab)
+    window_off(admin)
     own = pathlib.Path(eve.metadata()["location"].removeprefix("file://"))
     eve.ok("DELETE", ORDERS + "?purgeRequested=true")
     until(lambda: nothing_is_being_removed(admin))
@@ -371,6 +378,7 @@ def test_a_purge_stays_inside_its_table(lab: Lab) -> None:
 
 def test_an_expiry_stays_inside_its_table(lab: Lab) -> None:
     admin, eve, victim = borrowed(lab)
+    window_off(admin)
     metadata = eve.metadata()
     body = append_to(metadata, "overwrite")
     empty = body["updates"][0]["snapshot"]["manifest-list"]

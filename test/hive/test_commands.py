@@ -67,7 +67,7 @@ def undrop_and_purge(lake, hive):
     with refused("is taken"):
         lake.catalog.create_table("ns.intruder", rows().schema, location=files.url(folder))
     lake.tarn("table", "drop", "ns.regretted", "--purge", "--yes")
-    lake.admin.tarn("undrop", "expire", *dropped(lake, "regretted"), "--yes")
+    lake.admin.tarn("undrop", "expire", *dropped(lake, "regretted"), "--below-window", "--yes")
     until(lambda: not files.exists(file), "the purge")
 
 
@@ -78,7 +78,7 @@ def spare_a_folder_that_was_used_since(lake, hive):
     second = door.table("second", location=folder, EXTERNAL="TRUE")
     hive.create_table(second)
     hive.drop_table("ns", "second", True)
-    lake.admin.tarn("undrop", "expire", *dropped(lake, "first"), "--yes")
+    lake.admin.tarn("undrop", "expire", *dropped(lake, "first"), "--below-window", "--yes")
     hive.create_table(second)  # This call would wait for a purge of the folder.
     assert files.exists(file)
 

@@ -270,9 +270,9 @@ def test_read_only_until_it_is_adopted():
         lake.table("adopted").manage_snapshots().create_tag(snapshot, "end").commit()
     with refused("GC is disabled"):
         lake.tarn("table", "orphans", "ns.adopted")
-    assert lake.task("expire-snapshots", "adopted", **{"older-than-ms": 2**50, "keep": 1,
-                                                      "grace-ms": 1})["removed-snapshots"] == 1
-    lake.tarn("table", "drop", "ns.adopted", "--purge", "--yes")
+    assert lake.task("expire-snapshots", "adopted", **{
+        "older-than-ms": 2**50, "grace-ms": 1, "below-window": True})["removed-snapshots"] == 1
+    lake.admin.tarn("table", "drop", "ns.adopted", "--purge", "--below-window", "--yes")
     registered(lake, "adopted", table)
     assert files_of(table) == before
     with refused("read-only"):

@@ -27,7 +27,7 @@ def restore(lake, loss, *new_name):
 
 
 def give_up(lake, loss):
-    lake.admin.tarn("undrop", "expire", loss["id"], "--yes")
+    lake.admin.tarn("undrop", "expire", loss["id"], "--below-window", "--yes")
 
 
 def contents(top):
@@ -40,24 +40,24 @@ def until_gone(loss):
 
 def test_a_table_comes_back_beside_its_successor():
     lake, hive = door.shared()
-    hive.create_table(door.table("nightly", "y int"))
-    home = folder(hive, "nightly")
-    hive.add_partitions([door.partition("nightly", y) for y in "12"])
-    hive.update_partition_column_statistics(door.statistics("nightly", 1, 9, "y=1"))
+    hive.create_table(door.table("rebuilt", "y int"))
+    home = folder(hive, "rebuilt")
+    hive.add_partitions([door.partition("rebuilt", y) for y in "12"])
+    hive.update_partition_column_statistics(door.statistics("rebuilt", 1, 9, "y=1"))
     first = {"y=1/000000_0": "first", "y=1/empty": "", "y=1/a b%+ü": "odd"}
     for name, text in first.items():
         files.write(f"{home}/{name}", text)
-    parts = hive.get_partitions("ns", "nightly", -1)
-    hive.drop_table_with_environment_context("ns", "nightly", True,
+    parts = hive.get_partitions("ns", "rebuilt", -1)
+    hive.drop_table_with_environment_context("ns", "rebuilt", True,
                                              t.EnvironmentContext({"ifPurge": "TRUE"}))
     assert below(home) == []
-    [loss] = losses(lake, "nightly")
+    [loss] = losses(lake, "rebuilt")
     assert (contents(files.path(loss["hive"]["kept-in"])), loss["hive"]["kept-files"]) == (first, 3)
     assert "has moved the file to _tarn/kept/" in lake.admin.tarn(
         "files", "why", files.url(f"{home}/y=1/000000_0"))
 
-    hive.create_table(door.table("nightly"))
-    assert folder(hive, "nightly") == home
+    hive.create_table(door.table("rebuilt"))
+    assert folder(hive, "rebuilt") == home
     files.write(f"{home}/y=1/000000_0", "later")
     with refused("already exists"):
         restore(lake, loss)
@@ -66,16 +66,16 @@ def test_a_table_comes_back_beside_its_successor():
     assert contents(home) == {"y=1/000000_0": "later"}
     until_gone(loss)
 
-    hive.drop_table("ns", "nightly", True)
-    rename(hive, "yesterday", "nightly")
-    hive.drop_table("ns", "nightly", True)
+    hive.drop_table("ns", "rebuilt", True)
+    rename(hive, "yesterday", "rebuilt")
+    hive.drop_table("ns", "rebuilt", True)
     files.write(f"{home}/stray", "of a job that has not created its table yet")
     with refused("has 1 other files"):
-        restore(lake, losses(lake, "nightly")[-1])
+        restore(lake, losses(lake, "rebuilt")[-1])
     files.remove(f"{home}/stray")
-    restore(lake, losses(lake, "nightly")[-1])
-    assert (contents(home), hive.get_partitions("ns", "nightly", -1)) == (first, parts)
-    assert hive.get_partition_column_statistics("ns", "nightly", "y=1", "id").statsObj
+    restore(lake, losses(lake, "rebuilt")[-1])
+    assert (contents(home), hive.get_partitions("ns", "rebuilt", -1)) == (first, parts)
+    assert hive.get_partition_column_statistics("ns", "rebuilt", "y=1", "id").statsObj
     assert files.exists(f"{home}/y=2/"), "Spark needs the folder of an empty partition"
 
 

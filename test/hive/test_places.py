@@ -116,8 +116,7 @@ def test_build_and_rename():
             assert not files.exists(remove_orphans(lake, "nightly_tmp"))
             assert ids(lake.as_iceberg("nightly")) == [night - 1]
             old, = lake.data_files("nightly")
-            lake.admin.call("DELETE",
-                            "/v1/lake/namespaces/ns/tables/nightly?purgeRequested=true&force=true")
+            lake.admin.tarn("table", "drop", "ns.nightly", "--purge", "--below-window", "--yes")
             until(lambda old=old: not files.exists(old), "the purge")
         catalog.rename_table("ns.nightly_tmp", "ns.nightly")
         assert ids(lake.as_iceberg("nightly")) == [night]

@@ -204,7 +204,8 @@ def test_folders_whose_locations_have_no_scheme(catalogs):
         assert ids(catalog.load_table((name, "orders"))) == [1, 2, 3, 4]
         report = catalogs.tarn("table", "verify", f"{name}.orders", uri=target.uri)
         assert report["problems"] == 0, report
-        catalog.purge_table((name, "orders"))
+        catalogs.tarn("table", "drop", f"{name}.orders", "--purge", "--below-window", "--yes",
+                      uri=target.uri)
         until(lambda path=beside: not os.listdir(path))
 
 

@@ -86,7 +86,7 @@ def goes_on_after_maintenance(terminal: Terminal) -> None:
     assert load(terminal).current_snapshot().summary.operation.value == "replace"
     export_the_rest(terminal)
     terminal.tarn("table compact shop.audit -p rewrite-all=true")
-    terminal.tarn("table expire shop.audit --older-than 0s --keep 1")
+    terminal.tarn("table expire shop.audit --older-than 0s --below-window --yes")
     (compacted,) = load(terminal).snapshots()
     assert compacted.summary["tarn.audit.sequence"] is None
     export_the_rest(terminal)

@@ -94,6 +94,7 @@ def test_the_late_copy_of_a_paused_leader_is_reported_and_deleted():
         port, other = (lake.world.door(node)[1] for node in (leader, lake.world.follower()))
         lake.store.holds_nodes = True
         with lake.store.holding("PUT .*/b/part-003", lambda: rename(port, "a", "b")):
+            until(lambda: len(files.below(new)) == 4, "the other copies arrive")
             leader.pause()
             try:
                 until(lambda: not files.below(new), "the next leader deletes the copies")

@@ -21,15 +21,15 @@ def only_with_all():
 
 
 def new_lake():
-    """Without an undrop time, so only a point delays a purge."""
-    return fresh("--undrop-seconds", "0")
+    """Without an undrop time and with a short window, so only a point delays a purge for long."""
+    return fresh("--undrop-seconds", "0", "--history-seconds", "1")
 
 
 def own_lake(*flags):
     """One node of its own. Only with the default undrop time does a dropped table give way."""
     lake = Past(World(*flags, is_production=False, environment={"TARN_DEFAULT_UNDROP": "1d"}))
     lake.catalog.create_namespace("ns")
-    return lake
+    return lake.set_window(1)
 
 
 def filled(lake, name, properties=None, **more):
@@ -47,6 +47,7 @@ def replaced_twice(lake, name):
 
 
 def expire(lake, name):
+    lake.pass_window()
     return lake.admin.tarn("table", "expire", f"ns.{name}", "--older-than", "1ms", "--keep", "1",
                            "--grace", "0s")
 
@@ -122,12 +123,7 @@ def test_automatic_maintenance_expires_once_and_spares_a_point():
         filled(lake, "t")
         lake.point("report")
         replaced_twice(lake, "t")
-        newest = lake.table("t").current_snapshot().model_dump(mode="json", exclude_none=True)
-        for each in range(1, 51):  # With a policy, more than 50 snapshots are many.
-            lake.commit("t", {"action": "add-snapshot", "snapshot": newest | {
-                "snapshot-id": each, "sequence-number": 100 + each}})
-        lake.tarn("policy", "create", "ns.short", "snapshot-expiry", "min_snapshot_to_keep=1")
-        lake.tarn("policy", "attach", "ns.short", "table", "ns.t")
+        lake.pass_window()
         lake.set("t", {"history.expire.max-snapshot-age-ms": "1"})
         until(lambda: len(lake.table("t").snapshots()) == 2, "the others expire", 30)
         lake.set("t", {"again": "true"})

@@ -224,7 +224,8 @@ class History:
     def expire(self):
         for name in self.tables(has_rows=True):
             before = {each.snapshot_id for each in self.load(name).snapshots()}
-            self.lake.tarn("table", "expire", ".".join(name), "--older-than", "1ms", "--keep", "1")
+            self.lake.admin.tarn("table", "expire", ".".join(name), "--older-than", "1ms",
+                                 "--below-window", "--yes")
             self.expired |= before - {each.snapshot_id for each in self.load(name).snapshots()}
             return True
         return False

@@ -145,13 +145,14 @@ def test_a_time_outside_the_window_names_the_earliest():
 
 def test_a_point_keeps_its_files_against_every_deleter_until_it_is_dropped():
     only_with_all()
-    lake = fresh("--undrop-seconds", "0")
+    lake = fresh("--undrop-seconds", "0", "--history-seconds", "1")
     for name in "replaced", "purged", "unkept":
         if name == "unkept":
             lake.point("report")
         lake.create(name, {}).append(rows(1, 2))
     paths = {name: lake.data_files(name)[0] for name in ("replaced", "purged", "unkept")}
     lake.table("replaced").overwrite(rows(3))
+    lake.pass_window()
     lake.tarn("table", "expire", "ns.replaced", "--older-than", "1ms", "--keep", "1")
     for name in "purged", "unkept":
         lake.admin.rest("DELETE", f"namespaces/ns/tables/{name}?purgeRequested=true&force=true")

@@ -272,7 +272,8 @@ def expired(m: Maker, catalog: RestCatalog) -> None:
         "write.metadata.delete-after-commit.enabled": "true"})
     for i in range(42):
         table.append(rows(i, 1))
-    m.cli("table", "expire", "shop.expired", "--older-than", "1ms", "--keep", "25")
+    m.cli("table", "expire", "shop.expired", "--older-than", "1ms", "--keep", "25",
+          "--below-window", "--yes")
 
 
 def duckdb_tables(m: Maker) -> None:
@@ -356,12 +357,12 @@ def dropped_and_protected(m: Maker, catalog: RestCatalog) -> None:
     for name in ("dropped1", "dropped2", "restored", "purged", "was here"):
         catalog.create_table(("kept", name), schema=rows(0).schema).append(rows(5))
     metadata = catalog.load_table(("kept", "was here")).metadata_location
-    m.ask("DELETE", "/v1/lake/namespaces/kept/tables/was%20here?force=true")
+    m.ask("DELETE", "/v1/lake/namespaces/kept/tables/was%20here?below-window=true")
     m.cli("table", "register", "kept.registered", metadata)
     for name in ("dropped1", "restored"):
         m.cli("table", "drop", f"kept.{name}", "--yes")
     m.cli("table", "drop", "kept.dropped2", "--purge", "--yes")
-    m.ask("DELETE", "/v1/lake/namespaces/kept/tables/purged?purgeRequested=true&force=true")
+    m.ask("DELETE", "/v1/lake/namespaces/kept/tables/purged?purgeRequested=true&below-window=true")
     listed = m.ask("GET", "/management/v1/warehouse/lake/deleted-tabulars")["tabulars"]
     found, = [item["id"] for item in listed if item["name"] == "restored"]
     m.cli("undrop", "restore", found, "kept.back")
@@ -396,6 +397,27 @@ def points(m: Maker) -> None:
     catalog.rename_table(("a", "moved"), ("b", "moved"))
     m.ask("DELETE", "/v1/past/namespaces/a/views/v")
     m.ask("POST", f"{api}/restore", {"to": "good", "namespace": ["a"], "table": "restored"})
+
+
+def given_away(m: Maker) -> None:
+    """Tables that were exported, registered, verified and dropped without a purge, in a warehouse
+    whose engines may delete."""
+    m.cli("warehouse", "create", "undo", "--history-seconds", "316224000", "--engines-delete", "on")
+    catalog = RestCatalog("tarn", uri=m.uri, warehouse="undo")
+    catalog.create_namespace("a")
+    for name in ("exported", "left", "arrived"):
+        table = catalog.create_table(("a", name), schema=rows(0).schema)
+        table.append(rows(0))
+    m.cli("export", "--warehouse", "undo", "--only", "a.exported", "--to-list", "-")
+    catalog.drop_table(("a", "left"))
+    m.cli("table", "register", "a.arrived", table.metadata_location, "--overwrite",
+          "--warehouse", "undo")
+    with subprocess.Popen([m.binary, "worker", "--uri", m.uri],
+                          stderr=subprocess.DEVNULL) as worker:
+        try:
+            m.cli("table", "verify", "a.arrived", "--warehouse", "undo")
+        finally:
+            worker.terminate()
 
 
 def policies(m: Maker) -> None:
@@ -544,7 +566,9 @@ def hive_tables(m: Maker, catalog: RestCatalog) -> None:
     hive.create_database(door.t.Database("ns", "of Hive"))
     for name in ("parts", "gone"):
         hive.create_table(door.table(name, "y int, c string"))
-        hive.add_partitions([door.partition(name, "1", "a/b"), door.partition(name, "2", "c")])
+        for each in ("1", "a/b"), ("2", "c"), ("3", "d"):
+            door.put(hive.add_partition(door.partition(name, *each)).sd.location, rows(0))
+    hive.drop_partition("ns", "parts", ["3", "d"], True)
     hive.drop_table("ns", "gone", True)
     hive.create_table(door.table("kept"))
     hive.drop_table("ns", "kept", False)  # its folder stays
@@ -586,7 +610,7 @@ def borrowed_and_imported(m: Maker, catalog: RestCatalog) -> None:
     found = json.loads(m.cli("table", "borrowers", "lent.lender", "-o", "json"))
     revoked, = (each["id"] for each in found if each["table"].endswith("revoked"))
     m.cli("table", "borrowers", "lent.lender", "--revoke", revoked, "--yes")
-    m.ask("DELETE", "/v1/lake/namespaces/lent/tables/left?force=true")
+    m.ask("DELETE", "/v1/lake/namespaces/lent/tables/left?below-window=true")
     m.ask("POST", "/v1/lake/namespaces/lent/register",
           {"name": "imported", "metadata-location": left.metadata_location, "x-imported": True})
 
@@ -862,6 +886,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     hive_details(m)
     borrowed_and_imported(m, catalog)
     restored_and_condemned(m, catalog)
+    given_away(m)
     costs(m)
     say("pipelines")
     pipelines(m)

@@ -26,7 +26,7 @@ USUAL = {"462cdd7": ["killed"], "d059a1a": [], "c0ddf19": ["backup", "cluster"],
          "0.3.0": [], "0.3.1": [], "0.3.2": [], "0.3.3": [], "0.3.4": [], "0.3.5": [],
          "0.3.6": [], "0.4.0": ["killed", "interfaces"],
          "0.4.1": ["killed"], "0.4.2": [], "0.4.3": ["interfaces"], "0.4.4": [],
-         "0.4.5": [], "0.4.6": ["clean"], "0.5.0": ["killed"]}
+         "0.4.5": [], "0.4.6": [], "0.5.0": ["clean"], "0.5.1": ["killed"]}
 
 
 def check(home: pathlib.Path, part: str, clock: Clock, reader: Reader) -> str:

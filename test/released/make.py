@@ -97,7 +97,8 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     address = m.node.address
     found: list[Expectation] = []
     for path in [*paths(address), *DELTA_PATHS, *PAST_PATHS, *REPLICA_PATHS,
-                 "/management/v1/cost/prices",
+                 "/management/v1/warehouse/undo/left-files",
+                 "/management/v1/warehouse/undo/ownership/tables", "/management/v1/cost/prices",
                  "/management/v1/cost?table=shop.orders", f"{LAKE}/ownership",
                  f"{LAKE}/files/restored", f"{LAKE}/namespaces/ns/tables/parts/protection",
                  f"{LAKE}/namespaces/lent/tables/lender/borrowers"]:
@@ -249,7 +250,7 @@ class Release:
             m.etcdctl("put", "after", "the stop")
             again = [item for item in repeated(m) if item["status"] < 500]
             m.ask("DELETE", "/v1/lake/namespaces/kept/tables/purged%20later"
-                            "?purgeRequested=true&force=true")
+                            "?purgeRequested=true&below-window=true")
             say("what a reader sees")
             expected = record(m, again)
             for i in range(500):

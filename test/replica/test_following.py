@@ -51,7 +51,8 @@ def test_every_kind_of_change_arrives():
     # These arrive in rounds of changes.
     source.table("b").overwrite(rows(2))
     source.table("b").update_schema().add_column("more", StringType()).commit()
-    source.task("expire-snapshots", "b", **{"older-than-ms": int(time.time() * 1000), "keep": 1})
+    source.task("expire-snapshots", "b",
+                **{"older-than-ms": int(time.time() * 1000), "below-window": True})
     source.catalog.update_namespace_properties("ns.inner", {"owner"}, {"team": "east"})
     source.rest("POST", "namespaces/ns/views/v", {"updates": [
         {"action": "add-view-version", "view-version": version("SELECT 2 AS id")},
@@ -160,7 +161,7 @@ def test_it_deletes_later_than_its_source():
     moment = int(time.time() * 1000)
     # The log's time lags behind this clock. Once a moment was read, no later change is part of it.
     assert standby.at(moment).ids("t") == [1]
-    source.admin.rest("DELETE", "namespaces/ns/tables/t?purgeRequested=true&force=true")
+    source.admin.rest("DELETE", "namespaces/ns/tables/t?purgeRequested=true&below-window=true")
     until(lambda: not source.objects(".parquet"), "the source has deleted the files")
     standby.must_equal(source)
     assert standby.at(moment).ids("t") == [1]

@@ -352,7 +352,7 @@ def test_the_programs_need_no_engine_to_say_no(lake):
 
 def run_test(test):
     with Compactions(is_production=False) as lake:  # the large tables are made in a folder
-        test(lake)
+        test(lake.set_window(0))
 
 
 def main():

@@ -99,7 +99,7 @@ def purge(lake, name="t", warehouse="lake"):
     lake.call("DELETE", f"/v1/{warehouse}/namespaces/ns/tables/{name}?purgeRequested=true")
     dropped = f"{M}/warehouse/{warehouse}/deleted-tabulars"
     for each in lake.admin.call("GET", dropped)["tabulars"]:
-        lake.admin.call("POST", f"{dropped}/expire",
+        lake.admin.call("POST", f"{dropped}/expire?below-window=true",
                         {"targets": [{"id": each["id"], "type": "table"}]})
 
 
@@ -651,7 +651,7 @@ def test_a_policy_names_the_queue(lake):
 
 def run_test(test):
     with Compactions(*test.flags, is_production=PRODUCTION and not test.in_a_folder) as lake:
-        test(lake)
+        test(lake.set_window(0))
 
 
 def main():

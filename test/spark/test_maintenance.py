@@ -62,6 +62,7 @@ def test_external_delta():
     (file,) = files.matching(f"{lake.root}/t/*.parquet")
     spark.sql("INSERT OVERWRITE external.ns.t VALUES (9)")
     spark.session.conf.set("spark.sql.sources.parallelPartitionDiscovery.parallelism", "1")
+    spark.session.conf.set("spark.databricks.delta.vacuum.logging.enabled", "true")
     spark.sql("VACUUM external.ns.t RETAIN 0 HOURS")
     log = b"".join(map(files.read, files.matching(f"{lake.root}/t/_delta_log/*.json")))
     assert b'"numFilesToDelete":"1"' in log and b'"numDeletedFiles":"0"' in log, log

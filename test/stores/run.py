@@ -261,7 +261,7 @@ def purge_leaves_nothing(node, server):
     folder = catalog.load_table("ns.t").location()[len("s3://lake/"):]
     others = [key for key in server.objects() if folder not in key and "/_tarn/" not in key]
     assert any(folder in key for key in server.objects())
-    catalog.purge_table("ns.t")
+    ask(node, "DELETE", "/ns/tables/t?purgeRequested=true&below-window=true")
     end = time.monotonic() + 60
     while any(folder in key for key in server.objects()):
         assert time.monotonic() < end, [key for key in server.objects() if folder in key]
@@ -311,7 +311,7 @@ def commit_waits_for_a_deletion(server, folder):
         try:
             ask(node, "POST", "", {"namespace": ["ns"]})
             ask(node, "POST", "/ns/tables", {"name": "old", "schema": schema})
-            ask(node, "DELETE", "/ns/tables/old?purgeRequested=true")
+            ask(node, "DELETE", "/ns/tables/old?purgeRequested=true&below-window=true")
             assert slow.began.wait(START_S), "nothing was deleted"
             ask(node, "POST", "/ns/tables", {"name": "new", "schema": schema})
             assert not slow.ended.is_set(), "the deletion was over before the commit"

@@ -31,7 +31,7 @@ def send(here: Streams, topic: str, *rows: Any) -> None:
 
 def remove_old_schemas(here: Streams, left: int = 1) -> None:
     """As an expiry of snapshots does."""
-    table = here.table("t")
+    table = here.set_window(0).table("t")
     here.call("POST", "/v1/lake/namespaces/db/tables/t", {"requirements": [], "updates": [
         {"action": "remove-snapshots", "snapshot-ids": [
             each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]},
@@ -157,7 +157,7 @@ def test_a_hive_client_cannot_remove_the_former_names(group: Any) -> None:
         here.table("t").update_schema().delete_column("email").commit()
         send(here, topic, {"id": 2})
         here.committed("t", 2)
-        table = here.table("t")
+        table = here.set_window(0).table("t")
         table.maintenance.expire_snapshots().by_id(table.snapshots()[0].snapshot_id).commit()
         table = here.table("t")
         with table.io.new_input(table.metadata_location).open() as file:

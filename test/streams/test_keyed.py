@@ -311,7 +311,7 @@ def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
             expect(not any(told.values()), f"a create alone proves nothing: {told}")
         for name in ("expired", "upgraded"):
             here.manage("POST", f"/{name}/pause")
-        table = here.table("expired")
+        table = here.set_window(0).table("expired")
         table.maintenance.expire_snapshots().by_ids(
             [each.snapshot_id for each in table.snapshots() if each != table.current_snapshot()]
         ).commit()

@@ -66,7 +66,7 @@ check "and is done when they are back" 0 '"rewritten-data-files": 120' \
 kill -TERM "$worker"
 wait "$worker"
 
-check "snapshots expire" 0 "" "$TARN" table expire shop.small --older-than 0s --keep 1
+check "snapshots expire" 0 "" "$TARN" table expire shop.small --older-than 0s --below-window --yes
 check "undrop does not call them a table" 0 " snapshots " "$TARN" undrop ls
 
 report

@@ -197,11 +197,21 @@ make_table brief old lost
 sleep 0.1
 before=$(date +%s%3N)
 sleep 0.1
-"$TARN" table drop old.lost --yes >/dev/null
+"$TARN" table drop old.lost --below-window --yes >/dev/null
 make_table brief old kept
 check "restore, a table is gone" 4 "say --partial" "$TARN" restore --to "$before" --yes
 check "restore, in part" 7 "old.lost" "$TARN" restore --to "$before" --yes --partial
-check "undrop list, after the undrop time" 0 "kept by a point" "$TARN" undrop list
+"$TARN" warehouse update brief --history-seconds 1 >/dev/null
+make_table brief old pinned
+"$TARN" point create pin >/dev/null
+"$TARN" table drop old.pinned --yes >/dev/null
+after_the_window() {
+    for _ in $(seq 300); do
+        "$TARN" undrop list | grep "kept by a point" && return
+        sleep 0.1
+    done
+}
+check "undrop list, after the history window" 0 "old.pinned" after_the_window
 unset TARN_WAREHOUSE
 
 # A server that answers the dry run, and then loses its answers.

@@ -110,6 +110,11 @@ class Lake:
         made.root = files.path(made.call("GET", f"/management/v1/warehouse/{name}")["location"])
         return made
 
+    def set_window(self, seconds: int) -> Self:
+        """For a test of what happens after the history window, which cannot wait five days."""
+        self.admin.tarn("warehouse", "update", self.warehouse, "--history-seconds", seconds)
+        return self
+
     # --- HTTP and the command line ---
 
     def send(self, method: str, path: str, body: Any = None,

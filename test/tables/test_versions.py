@@ -30,7 +30,7 @@ def test_a_rollback_can_be_undone_after_an_expiry():
     assert ids(lake.agree("back")) == [1, 2]
     assert lake.json("table", "rollback", "ns.back", "main~1") == said | {"dry-run": False}
     assert ids(lake.agree("back")) == [1] and states("back") == ["undone", "current, restored"]
-    lake.admin.tarn("table", "expire", "ns.back", "--older-than", "0s", "--keep", "1", "--grace",
+    lake.admin.tarn("table", "expire", "ns.back", "--older-than", "0s", "--below-window", "--grace",
                     "0s", "--yes")
     lake.tarn(*shlex.split(said["undo"])[1:])
     assert ids(lake.agree("back")) == [1, 2]

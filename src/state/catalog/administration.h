@@ -106,6 +106,7 @@ struct catalog_dropped {
     bool is_hive;
     bool is_snapshots; /* true: expired snapshots of the table that `ident` names */
     bool purge;        /* its files are deleted when its time is over */
+    bool is_forced;    /* It has no undrop time, so it does not reserve its location. */
     struct catalog_ident ident;
     uint64_t dropped_ms;
     uint64_t expires_ms;

@@ -175,10 +175,12 @@ status drop__keep_all_files(struct catalog_context *context, uint32_t warehouse,
 
 /* --- dropped_rows.c, protect.c --- */
 
-/* Keeps all rows of the object for `keep_ms`, or as long as a point keeps it. Then it becomes a
- * drop job. If neither keeps it, nothing is written. The caller deletes the name row. */
+enum undrop_way { UNDROP_USUAL, UNDROP_FORCED, UNDROP_BELOW_WINDOW };
+/* Keeps all rows of the object for the history window and the undrop time, unless `way` skips them,
+ * and as long as a point keeps it. Then it becomes a drop job. If nothing keeps it, nothing is
+ * written. The caller deletes the name row. */
 status undrop__put(struct catalog_context *context, const struct catalog__place *place,
-                   struct catalog_drop_job object, uint64_t keep_ms, bool *out_is_kept);
+                   struct catalog_drop_job object, enum undrop_way way, bool *out_is_kept);
 /* The same for an object that has expired snapshots. It is purged after keep_ms. */
 status undrop__put_expired(struct catalog_context *context, const struct catalog__place *place,
                            uint64_t id, uint64_t keep_ms);

@@ -52,9 +52,9 @@ static status drop_object(struct catalog_context *context, const struct catalog_
                           const struct catalog__place *place, enum catalog_object kind, uint64_t id)
 {
     const struct point_object named = {place->warehouse.id, id, place->namespace_id};
-    uint64_t keep_ms = request->below_window ? 0
-                       : request->force      ? catalog_window_ms(&place->warehouse)
-                                             : catalog_undrop_ms(&place->warehouse);
+    enum undrop_way way = request->below_window ? UNDROP_BELOW_WINDOW
+                          : request->force      ? UNDROP_FORCED
+                                                : UNDROP_USUAL;
     if (request->below_window)
         TRY(points_refuse(context, named, STR("Cannot go below the history window")));
     TRY(protect__drop(context, place->warehouse.id, id, catalog_kind_of(kind)->title, place->dotted,
@@ -72,7 +72,7 @@ static status drop_object(struct catalog_context *context, const struct catalog_
     TRY(claims__leave(context, &place->warehouse,
                       (struct claims_owner){id, kind, .is_purging = purges}));
     const struct catalog_drop_job object = {.object_id = id, .kind = kind, .purge = purges};
-    TRY(undrop__put(context, place, object, keep_ms, &is_kept));
+    TRY(undrop__put(context, place, object, way, &is_kept));
     if (!is_kept)
         TRY(kind == CATALOG_OBJECT_VIEW ? view__drop(context, place, id)
                                         : table__drop(context, place, id, purges));

@@ -6,6 +6,7 @@ What one node has answered, the others must know: the kit's client sees one cata
 
 import importlib.util
 import os
+import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -27,6 +28,8 @@ def start(cluster, group):
         node.drop("--warehouse")  # the harness's own lies below /tmp, too
         node.start()
     group.whole(seconds=120)
+    subprocess.run([os.environ["TARN"], "warehouse", "update", "rck", "--history-seconds", "0",
+                    "--uri", nodes[0].uri], check=True, stdout=subprocess.DEVNULL)
     return nodes
 
 

@@ -381,9 +381,9 @@ class Client:
             self.tables.remove(table)
             if purges:
                 files.must_leave(table.files)
-        return Request("purge" if purges else "drop", "DELETE",
-                       self.v1(table.path) + ("?purgeRequested=true" if purges else ""), None, done,
-                       (204,))
+        query = "?purgeRequested=true&below-window=true" if purges else ""
+        return Request("purge" if purges else "drop", "DELETE", self.v1(table.path) + query, None,
+                       done, (204,))
 
     # --- several tables ---
 

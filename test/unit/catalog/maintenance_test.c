@@ -484,7 +484,7 @@ static void history_is_kept_as_polaris_policies_say(void **state)
         grow(f, 1, 0);
     assert_string_equal(polaris(f, POLICY_SNAPSHOT_EXPIRY,
                                 "{'version':'2025-02-03','enable':true,'config':{"
-                                "'min_snapshot_to_keep':100,'max_snapshot_age_days':'30',"
+                                "'min_snapshot_to_keep':50,'max_snapshot_age_days':'30',"
                                 "'max_ref_age_days':3}}"),
                         "200");
     assert_string_equal(fixture_change(f, attach_policy, NULL), "200");
@@ -495,7 +495,7 @@ static void history_is_kept_as_polaris_policies_say(void **state)
     table_change(f, look_at_expiry, &expiry);
     assert_true(expiry.is_due);
     (void)snprintf(wanted, sizeof wanted,
-                   "{\"older-than-ms\":%llu,\"keep\":100,\"max-ref-age-ms\":259200000}",
+                   "{\"older-than-ms\":%llu,\"keep\":50,\"max-ref-age-ms\":259200000}",
                    (unsigned long long)(f->now_ms - 30 * day));
     assert_string_equal(expiry.options, wanted);
 }

@@ -135,7 +135,8 @@ static status run_undrop_rows(struct catalog_context *context, void *argument)
                                    .ident = {.levels = levels, .level_count = 2, .name = STR("t")}};
     (void)argument;
     context->view = kv_batch_reader(context->batch);
-    TRY(undrop__put(context, &place, 8, CATALOG_OBJECT_VIEW, false));
+    const struct catalog_drop_job view = {.object_id = 8, .kind = CATALOG_OBJECT_VIEW};
+    TRY(undrop__put(context, &place, view, UNDROP_USUAL, &(bool){false}));
     return undrop__put_expired(context, &place, 9, 60000);
 }
 

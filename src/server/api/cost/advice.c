@@ -215,7 +215,8 @@ static status advise_refs(const struct adviser *adviser)
     }
     struct str why =
         arena_printf(adviser->arena,
-                     "only %s these files, and %s %" PRIu64 " days old; an expiry frees them then",
+                     "only %s these files, and %s %" PRIu64
+                     " days old; an expiry frees them when the history window has passed",
                      count == 1 ? "this branch or tag holds" : "these branches and tags hold",
                      count == 1 ? "its snapshot is" : "their snapshots are at least",
                      days_since(adviser, newest_ms));

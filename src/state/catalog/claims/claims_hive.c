@@ -31,8 +31,7 @@ static status check_neighbours(struct catalog_context *context, uint32_t warehou
         if (!table__is_followed(&header) &&
             (owns_files || !is_same || header.delta_mode == DELTA_OFF))
             *out = "an Iceberg table is stored there, inside it or around it. A dropped table "
-                   "counts until its "
-                   "time ends, or until `tarn undrop expire`";
+                   "counts until its time ends, or until `tarn undrop expire --below-window`";
     }
     return OK;
 }

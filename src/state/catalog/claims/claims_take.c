@@ -80,8 +80,8 @@ status claims__take(struct catalog_context *context, const struct catalog_wareho
                                    &why_not));
     else
         why_not = "another table is stored there, inside it or around it. A dropped table counts "
-                  "until its "
-                  "time ends, or until `tarn undrop expire`";
+                  "until its time ends, or until `tarn undrop expire`. After a purge, that "
+                  "command needs --below-window";
     if (why_not != NULL)
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "The location %.*s is taken: %s",
                     STR_ARG(str_cut(location, 200)), why_not);

@@ -60,6 +60,7 @@ static const struct field row_items[] = {
     ROW("name", FIELD_TEXT, ident.name),
     ROW("dropped-ms", FIELD_U64, dropped_ms),
     ROW("expires-ms", FIELD_U64, expires_ms),
+    FIELD(struct catalog_dropped, "forced", FIELD_BOOL, is_forced, 0),
     FIELD(struct catalog_dropped, "hive", FIELD_BOOL, is_hive, 0),
     FIELD(struct catalog_dropped, "of-table", FIELD_U64, hive.table, 0),
     FIELD(struct catalog_dropped, "truncation", FIELD_BOOL, hive.is_truncation, 0),
@@ -117,13 +118,17 @@ status dropped__is_kept(struct catalog_context *context, const struct catalog_dr
 }
 
 status undrop__put(struct catalog_context *context, const struct catalog__place *place,
-                   struct catalog_drop_job object, uint64_t keep_ms, bool *out_is_kept)
+                   struct catalog_drop_job object, enum undrop_way way, bool *out_is_kept)
 {
+    uint64_t keep_ms = way == UNDROP_USUAL    ? catalog_undrop_ms(&place->warehouse)
+                       : way == UNDROP_FORCED ? catalog_window_ms(&place->warehouse)
+                                              : 0;
     uint64_t now_ms = (uint64_t)catalog_now_ms(context);
     const struct catalog_dropped dropped = {.warehouse = place->warehouse.id,
                                             .id = object.object_id,
                                             .kind = object.kind,
                                             .purge = object.purge,
+                                            .is_forced = way == UNDROP_FORCED,
                                             .ident = place->ident,
                                             .dropped_ms = now_ms,
                                             .expires_ms = keep_ms > 0 ? now_ms + keep_ms

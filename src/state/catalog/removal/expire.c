@@ -28,7 +28,8 @@ struct kept_snapshot {
     uint64_t ordinal;
     struct expire_needs needs;
     bool stays;
-    bool is_led_to; /* some branch or tag leads to it */
+    bool is_led_to;  /* some branch or tag leads to it */
+    bool is_weighed; /* A dry run asks what its ref keeps beyond the history window. */
 };
 struct choice {
     struct catalog_context *context;
@@ -195,7 +196,10 @@ static status look_at_ref(struct choice *choice, struct arena *arena, struct str
     snapshot = find_snapshot(choice, ref.snapshot_id);
     uint64_t now = (uint64_t)catalog_now_ms(choice->context);
     bool is_old = snapshot != NULL && age < now && snapshot->timestamp_ms < (int64_t)(now - age);
-    if ((is_old || json_has_text(choice->without_refs, name)) && !str_is(name, "main"))
+    bool is_weighed = json_has_text(choice->without_refs, name);
+    if (snapshot != NULL)
+        snapshot->is_weighed |= is_weighed;
+    if ((is_old || is_weighed) && !str_is(name, "main"))
         return add_ref(choice, &ref, name, out);
     if (ref.is_tag && snapshot != NULL)
         snapshot->stays = snapshot->is_led_to = true;
@@ -274,7 +278,8 @@ static status keep_arrived_and_shown(struct choice *choice, bool is_below_window
         }
         key_i64(&key, snapshot->id);
         TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
-        if (found && window_keeps(&window, snapshot->id, table__index_decode(row))) {
+        if (found && !snapshot->is_weighed &&
+            window_keeps(&window, snapshot->id, table__index_decode(row))) {
             snapshot->stays = !is_below_window;
             out->in_window++;
         }

@@ -55,8 +55,8 @@ status give_way__replace(struct catalog_context *context, const struct catalog__
 {
     uint32_t warehouse = place->warehouse.id;
     bool is_kept = false;
-    TRY(undrop__put(context, place, (struct catalog_drop_job){.object_id = id},
-                    catalog_window_ms(&place->warehouse), &is_kept));
+    TRY(undrop__put(context, place, (struct catalog_drop_job){.object_id = id}, UNDROP_FORCED,
+                    &is_kept));
     if (!is_kept)
         return table__drop(context, place, id, false);
     TRY(hold__check(context, warehouse, id));
@@ -77,7 +77,7 @@ static status give_way(struct catalog_context *context, const struct catalog_war
     TRY(dropped__find(context, warehouse->id, id, &dropped));
     uint64_t now_ms = (uint64_t)catalog_now_ms(context);
     bool is_in_window = window_keeps_dropped_until(warehouse, dropped.dropped_ms) > now_ms;
-    bool is_in_undrop_time = dropped.expires_ms != POINT_KEPT_UNTIL_MS &&
+    bool is_in_undrop_time = !dropped.is_forced && dropped.expires_ms != POINT_KEPT_UNTIL_MS &&
                              (!is_in_window || dropped.dropped_ms + warehouse->undrop_ms > now_ms);
     if (!warehouse->undrop_gives_way && is_in_undrop_time)
         return OK;
