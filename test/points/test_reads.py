@@ -93,11 +93,15 @@ def test_long_histories_of_several_moments_do_not_mix_in_a_cache():
     """A node caches runs of old snapshots, and all moments of a table share them."""
     lake = fresh().through_each_node()[0]
     folder, kept, moments = lake.create("t", {}).location(), set(), {}
+    # In each round, these two snapshots are the oldest ones.
+    rounds = {first: (first // 300 + 1, first + 100) for first in range(1, 1200, 300)}
+    begin_ms = time.time_ns() // 10**6
+    old_ms = {number: begin_ms - 2000 + first for first, pair in rounds.items() for number in pair}
 
     def add(number):
         return ({"action": "add-snapshot", "snapshot": {
             "snapshot-id": number, "sequence-number": number,
-            "timestamp-ms": time.time_ns() // 10**6,
+            "timestamp-ms": old_ms.get(number, time.time_ns() // 10**6),
             "manifest-list": f"{folder}/{number}.avro", "summary": {"operation": "append"}}},
             {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch",
              "snapshot-id": number})
@@ -108,12 +112,12 @@ def test_long_histories_of_several_moments_do_not_mix_in_a_cache():
             found = client.rest("GET", "namespaces/ns/tables/t")["metadata"]["snapshots"]
             assert [each["snapshot-id"] for each in found] == sorted(wanted & kept)
 
-    for first in range(1, 1200, 300):
+    for first, expired in rounds.items():
         lake.commit("t", *(part for number in range(first, first + 300) for part in add(number)))
         kept |= set(range(first, first + 300))
         compare()
-        expired = [first // 300 + 1, first + 100]
-        lake.commit("t", {"action": "remove-snapshots", "snapshot-ids": expired})
+        lake.task("expire-snapshots", "t",
+                  **{"older-than-ms": old_ms[expired[0]] + 1, "below-window": True})
         kept -= set(expired)
         compare()
 
