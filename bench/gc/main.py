@@ -115,8 +115,8 @@ def main():
             assert result["orphan-files"] == 0 and result["listed-files"] > options.files, result
 
         def expire():
-            result = run(target, namespace, "expire-snapshots", **{"older-than-ms": soon, "keep": 1,
-                                                                   "grace-ms": 1})
+            result = run(target, namespace, "expire-snapshots", **{
+                "older-than-ms": soon, "keep": 1, "grace-ms": 1, "below-window": True})
             assert result["removed-snapshots"] == 1, result
             while os.path.exists(first):
                 time.sleep(0.05)

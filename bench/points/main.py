@@ -136,7 +136,7 @@ def overhead(options: argparse.Namespace) -> None:
                                    folder=folder) as lake:
             set_history(lake.world, is_kept)
             node = counts.Counted(lake)
-            found[is_kept], _ = node.count(counts.repeated(node.commit), 50)
+            found[is_kept], _ = node.count(counts.repeated(node.commit), counts.COMMITS)
         say(f"a commit {'with' if is_kept else 'without'} history", "instructions",
             found[is_kept], "1")
     say("goals", "commit_overhead", found[True] / found[False], "ratio")

@@ -87,7 +87,7 @@ def new_lake(folder: str) -> Iterator[Any]:
     with tempfile.TemporaryDirectory(prefix="tarn-scale-", dir=folder) as own, \
             Compactions("--purge-rate", "0", "--leader-files-max", "1000", "--measure-every", "1d",
                         folder=own) as lake:
-        yield lake
+        yield lake.set_window(0)
 
 
 def plan(lake: Any, request: dict[str, Any]) -> int:

@@ -105,12 +105,13 @@ def test_no_drop_reaches_into_the_window():
 
 def test_only_an_owner_goes_below_the_window():
     lake = fresh()
-    moment, file = overwritten(lake.admin, "t")
+    moment, file = overwritten(lake, "t")
+    lake.admin.tarn("grant", "write,maintain,drop", "on", "warehouse", lake.warehouse, "to", "bob")
     expiry = ("table", "expire", "ns.t", "--older-than", "0s", "--grace", "0s", "--below-window")
     drop = ("table", "drop", "ns.t", "--purge", "--below-window")
     for words in expiry, drop:
         with refused("own"):
-            lake.tarn(*words, "--yes")
+            lake.user("bob").tarn(*words, "--yes")
         with refused("--yes"):
             lake.admin.tarn(*words)
     assert ids(lake.at(moment).as_iceberg("t")) == [1]
@@ -131,7 +132,7 @@ def test_only_an_owner_goes_below_the_window():
 
 
 def test_a_warehouse_outlives_its_dropped_tables():
-    lake = fresh().admin
+    lake = fresh("--undrop-seconds", "0").admin
     _, file = overwritten(lake, "t")
     lake.catalog.purge_table("ns.t")
     lake.catalog.drop_namespace("ns")
@@ -158,7 +159,7 @@ def test_a_registered_table_keeps_its_snapshots_until_a_retention_is_set():
     lake.tarn("table", "register", "ns.old", files.url(file), "--overwrite")
 
     def is_due():
-        return {each["maintenance"]: each["due"]
+        return {each["kind"]: each["due"]
                 for each in lake.json("table", "advise", "ns.old")}["expire-snapshots"]
     assert not is_due()
     done = lake.json("table", "expire", "ns.old")
@@ -211,6 +212,7 @@ def test_the_files_of_a_plain_drop_are_named_and_purged():
         if name == "back":
             lake.admin.catalog.register_table("ns.back", metadata)
     until(lambda: not lake.admin.manage("GET", "purges")["purges"], "their rows are gone")
+    lake.admin.tarn("cost", "measure", "--warehouse", lake.warehouse)
     (saving,) = (each for each in lake.admin.json("cost", "advise")["savings"]
                  if each["warehouse"] == lake.warehouse)
     assert saving["kind"] == "dropped-tables" and folders["plain"] in saving["why"], saving
