@@ -26,7 +26,8 @@ def let_copy(cloud: Cloud) -> list[str]:
         return stored.content
 
     def answer(request: Request) -> Answer | None:
-        if found := re.fullmatch("/storage/v1/b/(.*?)/o/(.*)/rewriteTo/b/(.*?)/o/(.*)", request.path):
+        rewrite = "/storage/v1/b/(.*?)/o/(.*)/rewriteTo/b/(.*?)/o/(.*)"
+        if found := re.fullmatch(rewrite, request.path):
             cloud.objects[f"{found[3]}/{found[4]}"] = Stored(content_of(
                 f"{found[1]}/{found[2]}", request.query["ifSourceGenerationMatch"]),
                 {"x-goog-generation": "2"})

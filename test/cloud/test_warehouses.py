@@ -270,7 +270,7 @@ def test_clients_delete_only_where_that_is_allowed(kind: type[Cloud]) -> None:
         assert (cloud.get(config, file), cloud.get(config, file, "DELETE")) == (200, 403)
         if kind is Google:
             folder = file.split("/metadata/")[0]
-            hint, commit = (f"{folder}/_delta_log/{name}" for name in ("_last_checkpoint", "0.json"))
+            hint, commit = f"{folder}/_delta_log/_last_checkpoint", f"{folder}/_delta_log/0.json"
             assert cloud.get(config, commit, "PUT") == 200
             cloud.objects[hint] = cloud.objects[commit] = cloud.objects[file]
             assert [cloud.get(config, name, "PUT") for name in (hint, commit)] == [200, 403]

@@ -132,7 +132,8 @@ def test_trino():
         trino.sql("ALTER TABLE t EXECUTE optimize")
         trino.sql("ANALYZE t")
         # So many rows do not fit into the buffer. Trino writes sorted runs, and deletes them.
-        many = "SELECT a * b AS id FROM UNNEST(sequence(1, 500)) _(a), UNNEST(sequence(1, 600)) __(b)"
+        many = ("SELECT a * b AS id FROM UNNEST(sequence(1, 500)) _(a), "
+                "UNNEST(sequence(1, 600)) __(b)")
         for start in ("CREATE TABLE sorted WITH (sorted_by = ARRAY['id'], "
                       "object_store_layout_enabled = true) AS", "INSERT INTO sorted"):
             assert trino.sql(f"{start} {many}") == [(300_000,)]

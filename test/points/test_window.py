@@ -79,8 +79,7 @@ def test_the_window_counts_from_the_end_of_a_version():
     expire_by_engine(lake, "t")
     assert len(lake.table("t").snapshots()) == 1
     for each in lake.admin.json("undrop", "list"):
-        lake.admin.send("POST", f"/management/v1/warehouse/{lake.warehouse}/deleted-tabulars/expire",
-                        {"targets": [{"id": each["id"]}]})
+        lake.admin.tarn("undrop", "expire", each["id"], "--yes")
     goes(tagged)
     goes(quiet)
 

@@ -34,9 +34,10 @@ given_sales_on_s3() {
 }
 
 # Two tables of two teams. shop.clicks was overwritten twice, and a tag holds its first version.
-# Its retention is so short that its history can expire at once.
+# Its retention is so short that its history can expire at once, as there is no history window.
 given_two_teams() {
-    given_node && given_daily_sales 200000 && python - <<'PYTHON'
+    given_node && tarn warehouse update lake --history-seconds 0 >/dev/null || return
+    given_daily_sales 200000 && python - <<'PYTHON'
 import random
 import pyarrow as pa
 from pyiceberg.catalog import load_catalog

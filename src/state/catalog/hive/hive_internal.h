@@ -50,13 +50,10 @@ status hive__move_rows(struct catalog_context *context, const struct catalog_war
 status hive__put_dropped(struct catalog_context *context, const struct catalog__place *place,
                          struct catalog_dropped *dropped, bool is_forced);
 status hive__end_dropped(struct catalog_context *context, const struct catalog_dropped *dropped);
-/* Creates the database of a dropped table again, if it was dropped too. */
-status hive__restore_database(struct catalog_context *context,
-                              const struct catalog_warehouse *warehouse,
-                              const struct catalog_dropped *dropped);
-/* ALREADY_EXISTS: another table has its folder now. */
-status hive__restore(struct catalog_context *context, const struct catalog__place *place,
-                     const struct catalog_dropped *dropped);
+/* The folder of a dropped table, and whether another table has it now. */
+status hive__dropped_folder(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, uint64_t id, struct str *out,
+                            bool *out_is_taken);
 
 /* --- dropped_parts.c --- */
 
@@ -67,7 +64,17 @@ status hive__begin_loss(struct catalog_context *context, const struct catalog__p
                         const struct catalog_hive_table *table, struct catalog_dropped *out);
 status hive__end_loss(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                       struct catalog_dropped *loss);
-/* Restores such an object. *out_ident is the present name of its table. */
+
+/* --- restore_table.c, restore_parts.c --- */
+
+/* Creates the database of a dropped table again, if it was dropped too. */
+status hive__restore_database(struct catalog_context *context,
+                              const struct catalog_warehouse *warehouse,
+                              const struct catalog_dropped *dropped);
+/* ALREADY_EXISTS: another table has its folder now. */
+status hive__restore(struct catalog_context *context, const struct catalog__place *place,
+                     const struct catalog_dropped *dropped);
+/* Restores dropped partitions or a truncation. *out_ident is the present name of its table. */
 status hive__restore_part(struct catalog_context *context,
                           const struct catalog_warehouse *warehouse,
                           const struct catalog_dropped *dropped, const struct catalog_ident *wanted,

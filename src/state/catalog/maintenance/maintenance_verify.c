@@ -44,7 +44,8 @@ status maintenance__check_verification(struct check *check)
     advice->why = str_from(unchecked != NULL ? unchecked : "once a day");
     if (unchecked != NULL)
         return OK;
-    int64_t written_ms = json_i64_or(check->snapshot, "timestamp-ms", check->header.last_updated_ms);
+    int64_t written_ms =
+        json_i64_or(check->snapshot, "timestamp-ms", check->header.last_updated_ms);
     if (*mark == 0 || *mark > now)
         *mark = u64_min((uint64_t)i64_max(written_ms, 1), now);
     if (days > 1)

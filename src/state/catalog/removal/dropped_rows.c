@@ -16,7 +16,7 @@
  */
 #include "state/catalog/removal/dropped_rows.h"
 
-#include "state/catalog/history/history_internal.h"
+#include "state/catalog/history/window.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/rows.h"
 
@@ -189,4 +189,57 @@ status undrop__set_purge(struct catalog_context *context, uint32_t warehouse, ui
     TRY(dropped__read(context, value, &dropped));
     dropped.purge = purge;
     return rows__put_struct(context, &key, &row_fields, &dropped);
+}
+
+static status read_list(struct catalog_context *context, struct kv_cursor *cursor,
+                        uint32_t warehouse, size_t max, struct catalog_dropped *list,
+                        size_t *out_count)
+{
+    struct str key;
+    struct str value;
+    bool found = true;
+    size_t count = 0;
+    while (count < max) {
+        TRY(kv_next(cursor, context->diag, &key, &value, &found));
+        if (!found)
+            break;
+        list[count] =
+            (struct catalog_dropped){.warehouse = warehouse, .id = key_read_u64(key, KEY_IN_SIZE)};
+        TRY(dropped__read(context, value, &list[count]));
+        count++;
+    }
+    *out_count = count;
+    return OK;
+}
+
+status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_t warehouse,
+                            uint64_t after, size_t max, struct diag *diag,
+                            struct catalog_dropped **out, size_t *out_count)
+{
+    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
+    struct key prefix = key_in(warehouse, KEY_DROPPED);
+    struct key from = dropped__key(warehouse, after + 1);
+    struct kv_cursor *cursor = NULL;
+    struct str end = {"", 0};
+    struct catalog_dropped *list = ARENA_ARRAY(arena, struct catalog_dropped, max + 1);
+    if (list == NULL)
+        return NO_MEMORY(diag);
+    TRY(kv_prefix_end(arena, key_str(&prefix), diag, &end));
+    TRY(kv_scan(view, arena, key_str(&from), end, diag, &cursor));
+    status result = read_list(&context, cursor, warehouse, max, list, out_count);
+    kv_close(cursor);
+    TRY(result);
+    *out = list;
+    return OK;
+}
+
+uint64_t dropped__window_end(const struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_dropped *dropped)
+{
+    uint64_t until_ms = window_keeps_dropped_until(warehouse, dropped->dropped_ms);
+    return dropped->is_snapshots || context->is_below_window ||
+                   until_ms <= (uint64_t)catalog_now_ms(context)
+               ? 0
+               : until_ms;
 }

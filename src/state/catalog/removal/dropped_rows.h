@@ -10,6 +10,11 @@
 /* The levels of a struct catalog_ident, as a field of a row. */
 extern const struct field_form dropped__levels_form;
 
+/* Until when the history window keeps the object; 0: it does not (U5). */
+uint64_t dropped__window_end(const struct catalog_context *context,
+                             const struct catalog_warehouse *warehouse,
+                             const struct catalog_dropped *dropped);
+
 struct key dropped__key(uint32_t warehouse, uint64_t id);
 /* Reads the value of such a row. Warehouse and id are in its key. */
 status dropped__read(struct catalog_context *context, struct str value,

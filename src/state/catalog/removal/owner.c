@@ -3,7 +3,7 @@
  * owner.c - records whether this cluster owns a warehouse and so may delete files in it.
  *
  * Row O <location>: {"warehouse":id,"counter":n,"token":"..","previous":"..","takes-over":bool,
- * "doubt":"none"|"copy"|"other"|"missing","changed-ms":n}. 
+ * "doubt":"none"|"copy"|"other"|"missing","changed-ms":n}.
  * Row C <wh> Z <id>: empty for an imported table, and "exported" for an exported one.
  */
 #include "state/catalog/removal/owner.h"

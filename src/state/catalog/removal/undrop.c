@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * undrop.c - lists dropped tables and views, restores them, and makes drop jobs of those whose time
- * is over. Their rows: dropped_rows.c.
+ * undrop.c - ends the time of dropped tables and views, and makes drop jobs of them. Their rows are
+ * in dropped_rows.c, and their restore is in undrop_restore.c.
  *
  * The time is that of log entries. Whether an object can be restored is decided when an entry is
  * evaluated, never by the clock of a node. In a warehouse that the cluster does not own, the time
@@ -10,68 +10,12 @@
 #include "base/timefmt.h"
 #include "state/catalog/administration.h"
 #include "state/catalog/claims/claims.h"
-#include "state/catalog/events/events.h"
-#include "state/catalog/history/window.h"
+#include "state/catalog/history/history.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/removal/dropped_rows.h"
-#include "state/catalog/removal/left_files.h"
 #include "state/catalog/removal/owner.h"
 
-static status read_list(struct catalog_context *context, struct kv_cursor *cursor,
-                        uint32_t warehouse, size_t max, struct catalog_dropped *list,
-                        size_t *out_count)
-{
-    struct str key;
-    struct str value;
-    bool found = true;
-    size_t count = 0;
-    while (count < max) {
-        TRY(kv_next(cursor, context->diag, &key, &value, &found));
-        if (!found)
-            break;
-        list[count] =
-            (struct catalog_dropped){.warehouse = warehouse, .id = key_read_u64(key, KEY_IN_SIZE)};
-        TRY(dropped__read(context, value, &list[count]));
-        count++;
-    }
-    *out_count = count;
-    return OK;
-}
-
-status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_t warehouse,
-                            uint64_t after, size_t max, struct diag *diag,
-                            struct catalog_dropped **out, size_t *out_count)
-{
-    struct catalog_context context = {.view = view, .arena = arena, .diag = diag};
-    struct key prefix = key_in(warehouse, KEY_DROPPED);
-    struct key from = dropped__key(warehouse, after + 1);
-    struct kv_cursor *cursor = NULL;
-    struct str end = {"", 0};
-    struct catalog_dropped *list = ARENA_ARRAY(arena, struct catalog_dropped, max + 1);
-    if (list == NULL)
-        return NO_MEMORY(diag);
-    TRY(kv_prefix_end(arena, key_str(&prefix), diag, &end));
-    TRY(kv_scan(view, arena, key_str(&from), end, diag, &cursor));
-    status result = read_list(&context, cursor, warehouse, max, list, out_count);
-    kv_close(cursor);
-    TRY(result);
-    *out = list;
-    return OK;
-}
-
 /* --- the history window (U5) --- */
-
-/* Until when the window keeps the object; 0: it does not. */
-static uint64_t window_end(const struct catalog_context *context,
-                           const struct catalog_warehouse *warehouse,
-                           const struct catalog_dropped *dropped)
-{
-    uint64_t until_ms = window_keeps_dropped_until(warehouse, dropped->dropped_ms);
-    return dropped->is_snapshots || context->is_below_window ||
-                   until_ms <= (uint64_t)catalog_now_ms(context)
-               ? 0
-               : until_ms;
-}
 
 static status refuse(const struct catalog_dropped *dropped, uint64_t until_ms, struct diag *diag)
 {
@@ -95,7 +39,7 @@ static status refuse_any(struct catalog_context *context, const struct catalog_w
         if (!found)
             return OK;
         TRY(dropped__read(context, value, &dropped));
-        uint64_t until_ms = window_end(context, warehouse, &dropped);
+        uint64_t until_ms = dropped__window_end(context, warehouse, &dropped);
         if (until_ms != 0)
             return refuse(&dropped, until_ms, context->diag);
     }
@@ -116,58 +60,10 @@ status undrop__refuse_window(struct catalog_context *context,
 
 /* --- one dropped object --- */
 
-status catalog_undrop(struct catalog_context *context, struct str warehouse, uint64_t id,
-                      const struct catalog_ident *ident, struct catalog_ident *out_ident)
-{
-    struct catalog_warehouse found;
-    struct catalog_dropped dropped;
-    struct catalog__place place;
-    enum owner_doubt doubt = OWNER_SURE;
-    context->view = kv_batch_reader(context->batch);
-    TRY(catalog_warehouse_get(context->view, context->arena, warehouse, context->options,
-                              context->diag, &found));
-    TRY(dropped__find(context, found.id, id, &dropped));
-    TRY(owner_doubt_of(context, &found, &doubt));
-    bool is_kept = doubt != OWNER_SURE || dropped.expires_ms > (uint64_t)catalog_now_ms(context) ||
-                   window_end(context, &found, &dropped) != 0;
-    if (!is_kept)
-        TRY(dropped__is_kept(context, &dropped, &is_kept));
-    if (!is_kept)
-        return FAIL(context->diag, NOT_FOUND, "The time in which this could be restored is over");
-    if (dropped.is_snapshots)
-        return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "These are expired snapshots of a table, which cannot be restored");
-    if (dropped.hive.table != 0) {
-        TRY(hive__restore_part(context, &found, &dropped, ident, out_ident));
-        TRY(dropped__forget(context, &dropped));
-        return events__undropped(context, &found, out_ident, dropped.kind, 0);
-    }
-    if (dropped.is_hive && ident->name.size == 0)
-        TRY(hive__restore_database(context, &found, &dropped));
-    struct catalog_ident wanted = ident->name.size > 0 ? *ident : dropped.ident;
-    enum catalog_object kind = dropped.kind;
-    TRY(names__check(context, wanted.name, "A table or view"));
-    TRY(names__ident_check(context, &wanted));
-    if (wanted.level_count == 0)
-        return FAIL(context->diag, INVALID, "A table or view needs a namespace");
-    TRY(catalog__place_find(context, &found, &wanted, &place));
-    TRY(catalog__name_must_be_free(context, &place, kind));
-    if (kind == CATALOG_OBJECT_TABLE && !dropped.is_hive) {
-        TRY(claims__return(context, &found, id));
-        TRY(left_files__forget(context, found.id, id));
-    }
-    TRY(dropped.is_hive ? hive__restore(context, &place, &dropped)
-                        : catalog__name_put(context, &place, kind, id));
-    TRY(dropped__forget(context, &dropped));
-    TRY(events__undropped(context, &found, &wanted, dropped.kind, dropped.is_hive ? 0 : id));
-    *out_ident = wanted;
-    return OK;
-}
-
 static status end(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                   const struct catalog_dropped *dropped)
 {
-    uint64_t until_ms = window_end(context, warehouse, dropped);
+    uint64_t until_ms = dropped__window_end(context, warehouse, dropped);
     bool is_kept = false;
     if (until_ms != 0)
         return dropped__keep_until(context, dropped, until_ms);
@@ -192,8 +88,8 @@ status catalog_dropped_expire(struct catalog_context *context, struct str wareho
     TRY(dropped__find(context, found.id, id, &dropped));
     TRY(points_refuse(context, (struct point_object){found.id, id},
                       STR("Cannot end the undrop time")));
-    uint64_t until_ms = window_end(context, &found, &dropped);
-    /* Whoever ends a purge early wants its files gone, and must not believe that they are. */
+    uint64_t until_ms = dropped__window_end(context, &found, &dropped);
+    /* A user who ends a purge early wants its files gone, and must not believe that they are. */
     if (until_ms != 0 && dropped.purge)
         return refuse(&dropped, until_ms, context->diag);
     if (until_ms != 0 && !dropped.is_hive)
