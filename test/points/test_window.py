@@ -131,7 +131,7 @@ def test_only_an_owner_goes_below_the_window():
 
 
 def test_a_warehouse_outlives_its_dropped_tables():
-    lake = fresh("--undrop-seconds", "0").admin
+    lake = fresh().admin
     _, file = overwritten(lake, "t")
     lake.catalog.purge_table("ns.t")
     lake.catalog.drop_namespace("ns")

@@ -105,7 +105,7 @@ status undrop__give_way(struct catalog_context *context, const struct catalog_wa
     enum owner_doubt doubt = OWNER_SURE;
     struct str row;
     bool found = false;
-    if (warehouse->undrop_gives_way)
+    if (warehouse->undrop_gives_way || context->is_below_window)
         TRY(kv_get(context->view, key_str(&key), context->diag, &row, &found));
     if (found)
         TRY(owner_doubt_of(context, warehouse, &doubt));
