@@ -117,6 +117,16 @@ def test_an_expiry_keeps_what_the_retention_keeps():
         assert result["limited-by-policy"] and snapshots(lake, "year") == [2]
 
 
+def test_a_terminal_confirms_a_shorter_window():
+    with books() as lake:
+        def set_to(seconds, answer):
+            on_terminal(lake.admin, answer, "warehouse", "update", "lake", "--history-seconds",
+                        seconds)
+            return lake.admin.call("GET", f"{API}/warehouse/lake")["history-seconds"]
+        assert [set_to("14", "no"), set_to("1209600", "no"), set_to("14", "lake")] == [
+            432000, 1209600, 14]
+
+
 def test_a_task_that_waits_follows_the_present_policy():
     """A pool without room holds the tasks back. Two have the names of automatic ones."""
     with books() as lake:

@@ -135,6 +135,11 @@ class Client:
         assert answer.status // 100 == 2, f"{method} {path} {body}: {answer}"
         return answer.json if answer.body else None
 
+    def without_window(self) -> "Client":
+        """For a test of what happens after the history window."""
+        self.ok("POST", MANAGE + "/warehouse/lake", {"history-seconds": 0})
+        return self
+
     def lacks(self, privilege: str, method: str, path: str, body: Any = None,
               headers: dict[str, str] | None = None) -> None:
         """The request is refused with 403, and the message names the privilege."""

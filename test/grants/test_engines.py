@@ -16,7 +16,6 @@ from harness import engines
 from lab import MANAGE, Client, Json, Lab, Skip, change, on
 from pyiceberg import exceptions
 from pyiceberg.types import StringType
-from test_pitfalls import window_off
 from waiting import until
 
 ROWS = pa.table({"id": [1, 2, 3]})
@@ -248,7 +247,7 @@ def compact(admin: Client, table: Any) -> Json:
     assert table.scan().to_arrow().num_rows == 18
     record = [each for each in admin.audit() if each["operation"] == "TABLE_COMMIT"][-1]
     run_task(keeper, "compute-statistics", "tables")
-    window_off(admin)
+    admin.without_window()
     run_task(keeper, "expire-snapshots", "catalog", **{"older-than-ms": 2**42, "keep": 1})
     assert len(table.refresh().snapshots()) == 1 and table.metadata.statistics
     return record

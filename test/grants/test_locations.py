@@ -6,7 +6,7 @@ import pathlib
 import harness
 from lab import MANAGE, ORDERS, SHOP, Client, Lab, append, on, properties, table_body, view_body
 from test_engines import ROWS
-from test_pitfalls import IN_SHOP, creation, folder, nothing_is_being_removed, window_off
+from test_pitfalls import IN_SHOP, creation, folder, nothing_is_being_removed
 from waiting import until
 
 TABLES = SHOP + "/tables"
@@ -25,7 +25,7 @@ def files_in(place: str) -> list[pathlib.Path]:
 
 
 def test_a_data_folder(lab: Lab) -> None:
-    admin = window_off(lab.shop())
+    admin = lab.shop().without_window()
     eve = admin.user("eve", "create", IN_SHOP)
     for name, data in (("a", "/short/data"), ("b", "/long" + "/folder" * 70)):
         data = folder(admin) + data
@@ -43,7 +43,7 @@ def test_a_data_folder(lab: Lab) -> None:
 
 
 def test_the_folder_of_a_dropped_table(lab: Lab) -> None:
-    admin = window_off(lab.shop())
+    admin = lab.shop().without_window()
     eve = admin.user("eve", "create drop", IN_SHOP)
     home = folder(admin)
     for name, method, end in (("a", "DELETE", ""), ("b", "POST", "/unregister")):
@@ -64,7 +64,7 @@ def test_the_folder_of_a_dropped_table(lab: Lab) -> None:
 
 
 def test_the_folder_of_a_dropped_view(lab: Lab) -> None:
-    admin = window_off(lab.shop())
+    admin = lab.shop().without_window()
     eve = admin.user("eve", "create", IN_SHOP)
     place = admin.ok("POST", SHOP + "/views", view_body("v"))["metadata"]["location"]
     admin.ok("DELETE", SHOP + "/views/v")
@@ -86,7 +86,7 @@ def test_a_table_and_a_namespace_of_one_name(lab: Lab) -> None:
 
 
 def test_a_purge_frees_the_folder(lab: Lab) -> None:
-    admin = window_off(lab.shop())
+    admin = lab.shop().without_window()
     eve = admin.user("eve", "create", IN_SHOP)
     for name, kept in (("gone", {}), ("kept", {"gc.enabled": "false"})):
         admin.table(f"shop.{name}", location=f"{folder(admin)}/{name}", properties=kept)
@@ -115,7 +115,7 @@ def test_the_plain_layout_and_staged_tables(lab: Lab) -> None:
 
 
 def test_a_purge_deletes_only_its_own_files(lab: Lab) -> None:
-    admin = window_off(lab.shop())
+    admin = lab.shop().without_window()
     catalog = harness.engines.pyiceberg_catalog(lab.node.uri, "lake", token=admin.token)
     data, loose = folder(admin, "vault") + "/data", folder(admin, "vault") + "/loose"
     tables = [catalog.create_table("vault.victim", ROWS.schema,

@@ -51,12 +51,6 @@ def undrop_on(admin: Client) -> None:
              {"delete-profile": {"type": "soft", "expiration-seconds": 604800}})
 
 
-def window_off(admin: Client) -> Client:
-    """For a test of what happens after the history window."""
-    admin.ok("POST", MANAGE + "/warehouse/lake", {"history-seconds": 0})
-    return admin
-
-
 def test_grants_follow_the_object(lab: Lab) -> None:
     admin = lab.shop()
     undrop_on(admin)
@@ -368,7 +362,7 @@ def nothing_is_being_removed(admin: Client) -> bool:
 
 def test_a_purge_stays_inside_its_table(lab: Lab) -> None:
     admin, eve, victim = borrowed(lab)
-    window_off(admin)
+    admin.without_window()
     own = pathlib.Path(eve.metadata()["location"].removeprefix("file://"))
     eve.ok("DELETE", ORDERS + "?purgeRequested=true")
     until(lambda: nothing_is_being_removed(admin))
@@ -378,7 +372,7 @@ def test_a_purge_stays_inside_its_table(lab: Lab) -> None:
 
 def test_an_expiry_stays_inside_its_table(lab: Lab) -> None:
     admin, eve, victim = borrowed(lab)
-    window_off(admin)
+    admin.without_window()
     metadata = eve.metadata()
     body = append_to(metadata, "overwrite")
     empty = body["updates"][0]["snapshot"]["manifest-list"]

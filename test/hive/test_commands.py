@@ -89,5 +89,5 @@ def test_dropped_tables():
         undrop_and_purge(lake, hive)
         spare_a_folder_that_was_used_since(lake, hive)
         hive.create_table(door.table("forced"))
-        lake.tarn("table", "drop", "ns.forced", "--force", "--yes")
+        lake.call("DELETE", "/v1/lake/namespaces/ns/tables/forced?x-hive=true&force=true")
         assert dropped(lake, "forced"), "force does not go below the history window"

@@ -9,6 +9,7 @@ import door
 import files
 import runner
 from both import rows
+from both import ids, rows
 from door import t
 from lake import refused
 from test_files import at_the_leader, below, fill, folder, interrupt, rename
@@ -340,3 +341,45 @@ def test_random_drops_truncations_and_restores():
             until(lambda kept=kept, wanted=wanted: len(below(kept)) == len(wanted),
                   "only the files of the listed losses are kept")
             assert sorted(contents(kept).values()) == wanted
+
+
+def test_partitions_and_rows_of_an_adopted_table_become_tables():
+    lake, hive = door.shared()
+    hive.create_table(door.table("outgrown", "y int"))
+    for y in 1, 2, 3:
+        door.put(hive.add_partition(door.partition("outgrown", str(y))).sd.location, rows(y))
+    hive.drop_partition("ns", "outgrown", ["1"], True)
+    hive.truncate_table("ns", "outgrown", ["y=2"])
+    lake.tarn("table", "adopt", "ns.outgrown")
+    for y, loss in enumerate(losses(lake, "outgrown"), 1):
+        with refused("give a new name"):
+            restore(lake, loss)
+        restore(lake, loss, f"ns.outgrown_{y}")
+        until_gone(loss)
+        lake.tarn("table", "adopt", f"ns.outgrown_{y}")
+        found = lake.as_iceberg(f"outgrown_{y}").select(["id", "y"]).to_pylist()
+        assert found == [{"id": y, "y": y}], found
+    assert ids(lake.as_iceberg("outgrown")) == [3]
+
+
+def test_a_dropped_table_or_partition_keeps_what_it_has_borrowed():
+    lake, hive = door.shared()
+    lent = {}
+    for name in "whole", "part", "nobody":
+        lake.create(f"lends_{name}", {}).append(rows(1))
+        lent[name] = lake.data_files(f"lends_{name}")[0]
+    for name in "whole", "part":
+        hive.create_table(door.table(f"borrows_{name}", "y int", EXTERNAL="TRUE"))
+        partition = door.partition(f"borrows_{name}", "1")
+        partition.sd.location = files.url(lent[name].rpartition("/")[0])
+        hive.add_partition(partition)
+    hive.drop_table("ns", "borrows_whole", False)
+    hive.drop_partition("ns", "borrows_part", ["1"], False)
+    for name in lent:
+        lake.table(f"lends_{name}").overwrite(rows(2))
+        lake.tarn("table", "expire", f"ns.lends_{name}", "--older-than", "0s", "--grace", "0s",
+                  "--below-window", "--yes")
+    until(lambda: not files.exists(lent["nobody"])
+          and not lake.admin.call("GET", "/management/v1/warehouse/lake/purges")["purges"],
+          "the files of the expiries are deleted")
+    assert files.exists(lent["whole"]) and files.exists(lent["part"])

@@ -59,16 +59,21 @@ static struct str undrop_text(struct cli *cli, const struct json *warehouse)
 static void warehouse_row(struct print_table *table, const struct json *warehouse)
 {
     const struct str cells[] = {
-        json_text(warehouse, "name"),      json_text(warehouse, "location"),
-        json_text(warehouse, "publish"),   undrop_text(table->cli, warehouse),
-        yes_or_no(warehouse, "protected"), yes_or_no(warehouse, "has-secret")};
+        json_text(warehouse, "name"),
+        json_text(warehouse, "location"),
+        json_text(warehouse, "publish"),
+        undrop_text(table->cli, warehouse),
+        yes_or_no(warehouse, "protected"),
+        yes_or_no(warehouse, "has-secret"),
+        arena_printf(table->cli->arena, "%llus",
+                     (unsigned long long)json_u64_or(warehouse, "history-seconds", 0))};
     print_table_row(table, cells);
 }
 
 static void warehouse_table(struct cli *cli, struct print_table *table)
 {
-    static const char *const titles[] = {"name",   "location",  "publish",
-                                         "undrop", "protected", "secret"};
+    static const char *const titles[] = {"name",      "location", "publish", "undrop",
+                                         "protected", "secret",   "history"};
     print_table_init(table, cli, titles, COUNTOF(titles));
 }
 
@@ -276,10 +281,32 @@ int cli_warehouse_create(struct cli *cli)
                          args->word_count > 1 ? args->words[1] : NULL, "created warehouse");
 }
 
+/* A typo, such as days for seconds, would end the history at once. Scripts are not asked. */
+static bool may_shorten_window(struct cli *cli, struct str path, int *out_exit)
+{
+    const char *given = args_get(cli->args, "history-seconds");
+    uint64_t seconds = 0;
+    struct reply reply;
+    if (given == NULL || !cli->is_interactive || !str_to_u64(str_from(given), &seconds))
+        return true;
+    if ((*out_exit = client_manage(cli, "GET", path, STR(""), &reply)) != CLI_OK)
+        return false;
+    if (seconds >= json_u64_or(reply.json, "history-seconds", 0))
+        return true;
+    print_loss(cli,
+               arena_printf(cli->arena,
+                            "moments that are more than %s seconds old can then not be restored",
+                            given));
+    return print_confirm(cli, "shorten the history window of", cli->args->words[0], out_exit);
+}
+
 int cli_warehouse_update(struct cli *cli)
 {
     const struct args *args = cli->args;
     struct str path = path_of(cli, args->words[0], "");
+    int exit_code = CLI_OK;
+    if (!may_shorten_window(cli, path, &exit_code))
+        return exit_code;
     return put_warehouse(cli, path, path, args->words[0],
                          args->word_count > 1 ? args->words[1] : NULL, "changed warehouse");
 }

@@ -314,6 +314,10 @@ status manage__warehouse_change(struct manage_call *call, struct catalog_context
         TRY(TEXT_PRINTF(context->arena, call->access->detail, context->diag,
                         "%.*s: engines-delete %s in %.*s", STR_ARG(call->exchange->path),
                         now.engines_delete ? "on" : "off", STR_ARG(now.name)));
+    if (call->wanted.has_history)
+        TRY(TEXT_PRINTF(context->arena, call->access->detail, context->diag,
+                        "%.*s: history-seconds %" PRIu64, STR_ARG(call->access->detail),
+                        now.history_ms / 1000));
     json_writer_init(&w, &call->answer);
     write_warehouse(&w, &now);
     return OK;

@@ -220,7 +220,8 @@ static status read_rows(struct reading *reading, struct catalog_context *context
     enum owner_doubt doubt = OWNER_SURE;
     bool is_alone = false;
     TRY(catalog_holding_get(context, search->table.warehouse, search->table.table, &table));
-    if (table.standing != CATALOG_NAMED && table.standing != CATALOG_DROPPED)
+    if (table.standing != CATALOG_NAMED && table.standing != CATALOG_DROPPED &&
+        !table.is_dropped_hive)
         return OK;
     TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &reading->warehouses,
                                &reading->warehouse_count));

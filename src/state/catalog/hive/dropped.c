@@ -3,8 +3,8 @@
  * dropped.c - dropped Hive tables that can be restored.
  *
  * Jobs drop a Hive table and create another table in its folder all the time. So a dropped Hive
- * table gives up its folder at once, and holds no files of other tables. If an engine has dropped
- * it with its files, they are kept elsewhere (kept.h). Otherwise they stay in the folder.
+ * table gives up its folder at once. If an engine has dropped it with its files, they are kept
+ * elsewhere (kept.h). Otherwise they stay in the folder.
  */
 #include "state/catalog/claims/claims.h"
 #include "state/catalog/hive/hive_internal.h"

@@ -148,7 +148,8 @@ static status find_name(struct restoring *self, struct catalog_ident *out)
     if (holding.standing != CATALOG_NAMED)
         return FAIL(context->diag, NO_SUCH_TABLE,
                     "The Hive table %.*s.%.*s has been dropped or adopted since. If `tarn undrop "
-                    "list` shows the table, restore it first",
+                    "list` shows the table, restore it first. Otherwise give a new name, to "
+                    "restore these rows as a table of their own",
                     STR_ARG(named.database), STR_ARG(named.name));
     TRY(catalog_hive_find(context, &named));
     if (named.object == CATALOG_HIVE_OWN && named.id == holding.id)
@@ -189,8 +190,8 @@ status hive__restore_part(struct catalog_context *context,
 
     if (wanted->name.size > 0)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
-                    "Partitions and truncated rows go back into their table, so they cannot get "
-                    "a new name");
+                    "The files of these partitions have stayed in their folders, so they cannot "
+                    "become a table with a new name");
     TRY(find_name(&self, out_ident));
     TRY(find_folders(&self));
     TRY(catalog_hive_scan(context, &self.saved, &all, note_name, &self));

@@ -69,15 +69,19 @@ static status refuse_folder(struct catalog_context *context, struct str folder, 
 }
 
 /* Under a new name the table gets the folder of that name, beside its old one. So it can come back
- * while its successor exists. */
+ * while its successor exists. Partitions and truncated rows become such a table of their own, since
+ * their dropped object has all rows of one, except for a claim. */
 static status restore_with_files(struct catalog_context *context,
                                  const struct catalog__place *place,
-                                 const struct catalog_dropped *dropped)
+                                 const struct catalog_dropped *loss)
 {
     const struct catalog_warehouse *warehouse = &place->warehouse;
+    struct catalog_dropped whole = *loss, *dropped = &whole;
     struct catalog_hive_table table;
-    bool is_taken = false;
+    bool is_taken = false, is_part = loss->hive.table != 0;
 
+    whole.hive.table = 0;
+    whole.hive.is_truncation = false;
     TRY(hive__read_table(context, warehouse->id, dropped->id, &table));
     struct catalog_leftover old = {
         .folder = catalog_hive_place(context->arena, warehouse, hive_location(table.table))};
@@ -87,6 +91,10 @@ static status restore_with_files(struct catalog_context *context,
     struct str folder = catalog_hive_place(context->arena, warehouse, hive_location(move.table));
     if (folder.size == 0 || old.folder.size == 0)
         return FAIL(context->diag, ILLEGAL_ARGUMENT, "The table's folder is not in its warehouse");
+    if (is_part && str_eq(folder, old.folder))
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "Partitions and truncated rows go back into their table, or become a table "
+                    "with another name");
     TRY(claims__is_shared(context, warehouse, table.id, folder, false, &is_taken));
     if (is_taken)
         return refuse_folder(context, folder, true);
@@ -97,6 +105,8 @@ static status restore_with_files(struct catalog_context *context,
         return leftover__mark(context, warehouse->id, folder, false);
     struct catalog_context own = *context;
     own.hive = &move;
+    if (!is_part)
+        TRY(claims__give_up(context, warehouse, table.id, hive_location(table.table)));
     return hive__move_rows(&own, warehouse, &table);
 }
 

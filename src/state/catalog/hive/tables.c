@@ -222,7 +222,6 @@ static status truncate_whole(struct catalog_context *context,
 status hive__move_rows(struct catalog_context *context, const struct catalog_warehouse *warehouse,
                        const struct catalog_hive_table *table)
 {
-    TRY(claims__give_up(context, warehouse, table->id, hive_location(table->table)));
     TRY(hive__follow_table(context, warehouse, table));
     return put_table(context, warehouse, table);
 }
@@ -235,6 +234,7 @@ static status change_whole(struct catalog_context *context,
 
     if (hive->moves) {
         TRY(leave(context, warehouse, table, NULL));
+        TRY(claims__give_up(context, warehouse, table->id, hive_location(table->table)));
         return hive__move_rows(context, warehouse, table);
     }
     if (hive->left != NULL)

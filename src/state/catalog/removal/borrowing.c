@@ -9,11 +9,14 @@
  *
  * B1  A folder in a key is cut to FOLDER_MAX bytes at a slash. The result lies around the folder,
  *     so a search that looks at all folders around its own still finds the row.
+ * B2  A dropped Hive table or partition borrows from Iceberg tables as long as it can be restored.
+ *     It does not hold up a Hive drop, which must empty its folder and keeps the files anyway.
  */
 #include "state/catalog/removal/borrowing.h"
 
 #include "state/catalog/claims/claims_internal.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/removal/dropped_rows.h"
 #include "state/catalog/table/table.h"
 #include "state/kv/cluster_version.h"
 #include "table/delta/properties.h"
@@ -70,8 +73,9 @@ status borrowing_mark_get(struct catalog_context *context, const struct catalog_
 
 static bool can_be_read(const struct catalog_holding *table)
 {
-    return (table->standing == CATALOG_NAMED || table->standing == CATALOG_DROPPED) &&
-           !table->is_expired;
+    return table->is_dropped_hive ||
+           ((table->standing == CATALOG_NAMED || table->standing == CATALOG_DROPPED) &&
+            !table->is_expired);
 }
 
 status borrowing_next_table(struct catalog_context *context, uint32_t warehouse, uint64_t after,
@@ -179,7 +183,8 @@ status borrowing_is_revoked(struct catalog_context *context, const struct catalo
 
 /* --- searching --- */
 
-static status add_borrower(struct catalog_context *context, struct str key, struct buf *out)
+static status add_borrower(struct catalog_context *context, struct str key, bool with_dropped_hive,
+                           struct buf *out)
 {
     struct borrower found = {key_read_u32(key, key.size - 12), key_read_u64(key, key.size - 8)};
     struct catalog_holding table;
@@ -190,14 +195,14 @@ static status add_borrower(struct catalog_context *context, struct str key, stru
     }
     TRY(catalog_holding_get(context, found.warehouse, found.table, &table));
     found.is_hive = table.is_hive;
-    if (can_be_read(&table))
+    if (can_be_read(&table) && (with_dropped_hive || !table.is_dropped_hive))
         buf_append(out, &found, sizeof(found));
     return buf_finish(out, "the tables that borrow files", context->diag);
 }
 
 /* The rows whose folder begins with `folder` and then `next`. */
 static status add_rows(struct catalog_context *context, struct str folder, char next,
-                       struct buf *out)
+                       bool with_dropped_hive, struct buf *out)
 {
     struct key prefix = key_top(KEY_BORROWED);
     struct kv_cursor *cursor = NULL;
@@ -209,17 +214,18 @@ static status add_rows(struct catalog_context *context, struct str folder, char 
     TRY(kv_scan_prefix(context->view, context->arena, key_str(&prefix), context->diag, &cursor));
     while (is_ok(result) && is_ok(result = kv_next(cursor, context->diag, &key, &value, &found)) &&
            found)
-        result = add_borrower(context, key, out);
+        result = add_borrower(context, key, with_dropped_hive, out);
     kv_close(cursor);
     return result;
 }
 
-static status add_around(struct catalog_context *context, struct str folder, struct buf *out)
+static status add_around(struct catalog_context *context, struct str folder, bool with_dropped_hive,
+                         struct buf *out)
 {
     for (size_t end = path_start(folder); end <= folder.size && end <= FOLDER_MAX; end++)
         if (end == folder.size || folder.data[end] == '/')
-            TRY(add_rows(context, str_slice(folder, 0, end), '\0', out));
-    return folder.size < FOLDER_MAX ? add_rows(context, folder, '/', out) : OK;
+            TRY(add_rows(context, str_slice(folder, 0, end), '\0', with_dropped_hive, out));
+    return folder.size < FOLDER_MAX ? add_rows(context, folder, '/', with_dropped_hive, out) : OK;
 }
 
 status borrowing_of_folder(struct catalog_context *context,
@@ -229,7 +235,7 @@ status borrowing_of_folder(struct catalog_context *context,
     struct claims_search search = {context, warehouse->id,
                                    CLAIMS_TABLES | CLAIMS_GUESTS | CLAIMS_EXPIRED, .max = SIZE_MAX};
     struct str path = str_from_pos(folder, warehouse->location.size);
-    TRY(add_around(context, folder, out));
+    TRY(add_around(context, folder, false, out)); /* B2 */
     TRY(claims__look_up(&search, path));
     TRY(claims__look_down(&search, path));
     for (size_t i = 0; i < search.count; i++)
@@ -266,7 +272,7 @@ static status add_of_claim(struct catalog_context *context, uint32_t warehouse,
     (void)owner;
     if (folder.data == NULL)
         return NO_MEMORY(context->diag);
-    return add_around(context, folder, &lender->borrowers);
+    return add_around(context, folder, true, &lender->borrowers);
 }
 
 status borrowing_lender(struct catalog_context *context, const struct catalog_drop_job *job,
@@ -360,7 +366,27 @@ struct hive_folders {
     void *user;
     struct buf location;
     struct diag *diag;
+    struct str emptied; /* The files of this folder have moved away with a drop. May be empty. */
 };
+
+static status visit_folder(struct hive_folders *folders, struct str folder)
+{
+    bool has_files =
+        folders->emptied.size == 0 || !catalog_location_within(folder, folders->emptied);
+    return folder.size > 0 && has_files ? folders->visit(folders->user, folder) : OK;
+}
+
+static status has_moved_away(struct catalog_context *context, struct borrower table, bool *out)
+{
+    struct catalog_dropped dropped = {.hive.kept = STR("")};
+    struct key key = dropped__key(table.warehouse, table.table);
+    struct str row;
+    TRY(kv_get(context->view, key_str(&key), context->diag, &row, out));
+    if (*out)
+        TRY(dropped__read(context, row, &dropped));
+    *out = dropped.hive.kept.size > 0;
+    return OK;
+}
 
 static status visit_partition(void *context, const struct catalog_hive_partition *partition)
 {
@@ -368,9 +394,7 @@ static status visit_partition(void *context, const struct catalog_hive_partition
     buf_clear(&folders->location);
     catalog_hive_write_location(&folders->location, partition);
     TRY(buf_finish(&folders->location, "the location of a partition", folders->diag));
-    return folders->location.size == 0
-               ? OK
-               : folders->visit(folders->user, buf_view(&folders->location));
+    return visit_folder(folders, buf_view(&folders->location));
 }
 
 status borrowing_hive_folders(struct catalog_context *context, struct borrower table,
@@ -384,11 +408,13 @@ status borrowing_hive_folders(struct catalog_context *context, struct borrower t
     if (!found || hive_is_view(hive.table))
         return OK;
     struct hive_value keys = hive_field(hive.table, TABLE_KEYS, HIVE_LIST);
+    TRY(has_moved_away(context, table, &found));
+    folders.emptied = found ? hive_location(hive.table) : STR("");
     /* If Hive cannot read a table of Spark, its real folder is in a parameter. */
     if (hive_count(keys) == 0 && hive_spark_path(hive.table).size > 0)
-        TRY(visit(user, hive_spark_path(hive.table)));
+        TRY(visit_folder(&folders, hive_spark_path(hive.table)));
     if (hive_count(keys) == 0)
-        return visit(user, hive_location(hive.table));
+        return visit_folder(&folders, hive_location(hive.table));
     buf_init(&folders.location, context->arena, LOCATION_BYTES_MAX);
     hive_filter_init(&all, keys);
     return catalog_hive_scan(context, &hive, &all, visit_partition, &folders);

@@ -60,7 +60,8 @@ status catalog_holding_get(struct catalog_context *context, uint32_t warehouse, 
     }
     TRY(has_row(context, key_object(warehouse, KEY_PURGE, id), &row, &is_leaving));
     TRY(has_row(context, key_object(warehouse, KEY_DROPPED, id), &row, &is_dropped));
-    is_leaving |= is_dropped && out->is_hive; /* It holds no files (hive/dropped.c). */
+    out->is_dropped_hive = is_dropped && out->is_hive;
+    is_leaving |= out->is_dropped_hive; /* hive/dropped.c */
     out->standing = is_leaving                 ? CATALOG_LEAVING
                     : is_dropped               ? CATALOG_DROPPED
                     : is_table || out->is_hive ? CATALOG_NAMED

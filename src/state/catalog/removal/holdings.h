@@ -35,7 +35,8 @@ struct catalog_holding {
     uint64_t id;
     enum catalog_standing standing;
     bool is_hive;
-    uint64_t version; /* changes with the table */
+    bool is_dropped_hive; /* It counts as leaving its folder, but can be restored. */
+    uint64_t version;     /* changes with the table */
     /* The others are zero for a Hive table. */
     struct str uuid;
     uint64_t updated_ms;

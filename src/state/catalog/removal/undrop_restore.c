@@ -30,12 +30,15 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
     if (dropped.is_snapshots)
         return FAIL(context->diag, ILLEGAL_ARGUMENT,
                     "These are expired snapshots of a table, which cannot be restored");
-    if (dropped.hive.table != 0) {
+    bool is_part = dropped.hive.table != 0;
+    if (is_part && (ident->name.size == 0 || dropped.hive.kept.size == 0)) {
         TRY(hive__restore_part(context, &found, &dropped, ident, out_ident));
         TRY(dropped__forget(context, &dropped));
         return events__undropped(context, &found, out_ident, dropped.kind, 0);
     }
-    if (dropped.is_hive && ident->name.size == 0)
+    if (dropped.is_hive &&
+        (ident->name.size == 0 ||
+         (ident->level_count == 1 && str_eq(ident->levels[0], dropped.ident.levels[0]))))
         TRY(hive__restore_database(context, &found, &dropped));
     struct catalog_ident wanted = ident->name.size > 0 ? *ident : dropped.ident;
     enum catalog_object kind = dropped.kind;
