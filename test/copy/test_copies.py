@@ -82,14 +82,14 @@ def test_expiry_reaches_the_copy_through_the_gate():
     source.rewrite("t")
     source.tarn("table", "expire", "ns.t", "--older-than", "0s", "--below-window", "--yes")
     source.copy("t", target)
-    assert len(target.table("t").snapshots()) == 4, "the copy has a history window of its own"
+    assert len(target.table("t").snapshots()) == 2, "the copy keeps what it has shown itself"
     target.set_window(0)
     source.table("t").append(rows(4))
     source.copy("t", target)
     assert_equal(source, target, "t")
     assert all(map(files.exists, old))
-    (expired,) = target.admin.json("undrop", "ls")
-    target.admin.tarn("undrop", "expire", expired["id"], "--yes")
+    for expired in target.admin.json("undrop", "ls"):
+        target.admin.tarn("undrop", "expire", expired["id"], "--yes")
     until(lambda: not any(map(files.exists, old)), "the old files are deleted")
     assert target.ids("t") == [1, 2, 3, 4]
 

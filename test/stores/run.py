@@ -234,7 +234,7 @@ def write_and_read(node, server):
     catalog = catalog_of(node, server)
     again = catalog.load_table("ns.t")
     assert again.scan().to_arrow().num_rows == 5
-    catalog.drop_table("ns.t")
+    ask(node, "DELETE", "/ns/tables/t?below-window=true")
     catalog.register_table("ns.t", again.metadata_location)
     assert catalog.load_table("ns.t").scan().to_arrow().num_rows == 5
 

@@ -590,7 +590,8 @@ static status find_delta_log(struct purge *purge)
     if (is_expired)
         return OK;
     TRY(catalog_delta_get(&context, purge->job->warehouse, purge->job->object_id, &log));
-    if (log.mode == DELTA_BY_PATH || log.state.version < 0)
+    /* A table that was registered has a log in its folder before the catalog knows its state. */
+    if (log.mode == DELTA_BY_PATH || (log.mode == DELTA_OFF && log.state.version < 0))
         return OK;
     TRY(catalog_place_is_shared(&context, purge->job, &purge->has_neighbour));
     return catalog_location_check(&purge->arena, &purge->warehouse, log.location, "The table",

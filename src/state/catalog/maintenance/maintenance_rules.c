@@ -204,7 +204,8 @@ static status check_snapshots(struct check *check)
                check->marks.expired_ms + pause_ms < now && retention_allows_expiry(retention);
     uint64_t arrived =
         first <= (uint64_t)check->header.arrived_ms ? check->header.arrived_count : 0;
-    bool is_due = may && first != 0 && first < now - u64_min(stay_ms, now) &&
+    /* A table without a snapshot log does not tell its age, so the task has to look. */
+    bool is_due = may && first < now - u64_min(stay_ms, now) &&
                   count > (retention->is_chosen ? retention->keep : SNAPSHOTS_MANY + arrived);
     if (may && !is_due && count > 1) {
         TRY(has_due_ref(check, &is_due));
