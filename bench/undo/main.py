@@ -17,6 +17,7 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "test" / each) for each in ("support", "hive", "delta", "openapi")]
+sys.path.append(str(ROOT / "demo"))
 
 import both  # noqa: E402
 import door  # noqa: E402
