@@ -59,7 +59,8 @@ job create made load --schedule "@every 9m" --queue q | job run made | job pause
 job resume made | job cancel {ready} | job retry {ready} | job rm made --yes
 job create made load --schedule @daily
 webhook create made http://127.0.0.1:22196/ --allow-private | webhook pause made
-webhook resume made | webhook delete made --yes | table expire made.t --keep 1
+webhook resume made | webhook delete made --yes | warehouse take-over lake --yes
+table expire made.t --keep 1
 table drop made.t --yes | view drop made.v --yes | ns drop made --yes | warehouse drop made --yes
 backup --out {D}/backup | snapshot save --out {D}/save | cert ca --out {D}/ca
 cert node --ca {D}/ca --name n1 --host 127.0.0.1 --out {D}/n1 | cert show {D}/n1/n1.crt
