@@ -8,7 +8,6 @@ import random
 import door
 import files
 import runner
-from both import rows
 from both import ids, rows
 from door import t
 from lake import refused

@@ -74,7 +74,7 @@ static status check_present(struct restoring *self, const struct catalog_hive_pa
                catalog_hive_place(context->arena, self->warehouse, location)))
         return OK;
     return FAIL(context->diag, ALREADY_EXISTS,
-                "The partition %.*s has got another location since the truncation. Drop that "
+                "The partition %.*s has another location since the truncation. Drop that "
                 "partition first",
                 STR_ARG(str_cut(present->name, 200)));
 }
