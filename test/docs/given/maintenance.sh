@@ -35,6 +35,7 @@ given_sales_on_s3() {
 
 # Two tables of two teams. shop.clicks was overwritten twice, and a tag holds its first version.
 # Its retention is so short that its history can expire at once, as there is no history window.
+# Automatic maintenance is off, or it would expire that history while a page looks at it.
 given_two_teams() {
     given_node && tarn warehouse update lake --history-seconds 0 >/dev/null || return
     given_daily_sales 200000 && python - <<'PYTHON'
@@ -46,7 +47,7 @@ catalog = load_catalog("tarn", type="rest", uri="http://127.0.0.1:8181")
 catalog.load_table("shop.sales").transaction().set_properties(owner="finance").commit_transaction()
 clicks = pa.table({"session": [random.getrandbits(63) for _ in range(500000)]})
 table = catalog.create_table("shop.clicks", schema=clicks.schema, properties={
-    "owner": "web", "history.expire.max-snapshot-age-ms": "1"})
+    "owner": "web", "history.expire.max-snapshot-age-ms": "1", "maintenance.enabled": "false"})
 table.append(clicks)
 table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, "launch").commit()
 table.overwrite(clicks[:400000])

@@ -18,8 +18,8 @@
 #define TAKEN(location)                                                                            \
     "400 IllegalArgumentException: The location " location                                         \
     " is taken: another table is stored there, inside it or around it. A dropped table counts "    \
-    "until its "                                                                                   \
-    "time ends, or until `tarn undrop expire`"
+    "until its time ends, or until `tarn undrop expire`. After a purge, that command needs "       \
+    "--below-window"
 
 static status run_change(struct catalog_context *context, void *argument)
 {
