@@ -131,6 +131,8 @@ class Trino:
             raise
         error = page["error"]
         hint = HINTS.get(error["errorName"], "")
+        if tarn_task.REWRITE_REFUSED in error["message"]:
+            raise Stop(error["message"])
         raise Stop(f"{error['errorName']}: {error['message']}{hint}",
                    CONFLICT if error["errorName"] == "ICEBERG_COMMIT_ERROR"
                    else 1 if error["errorType"] == "USER_ERROR" else AGAIN)

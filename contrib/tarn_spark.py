@@ -124,6 +124,6 @@ def failures() -> Iterator[None]:
         told = [line for line in text.splitlines() if not line.lstrip().startswith("at ")]
         if doubt := DOUBT.search(text):
             raise Stop(doubt.group()) from why
-        code = 1 if kind in LASTING else AGAIN
+        code = 1 if kind in LASTING or tarn_task.REWRITE_REFUSED in text else AGAIN
         raise Stop("\n".join([kind, *told])[:ERROR_CHARACTERS],
                    CONFLICT if any(each in text for each in CONFLICTS) else code) from why

@@ -14,6 +14,7 @@ from typing import Any, Callable, Iterator
 
 Json = dict[str, Any]
 AGAIN, CONFLICT = 75, 76  # exit codes
+REWRITE_REFUSED = "The rewrite is refused"  # by the catalog, since its rows differ
 # Members of the input that are for tarn's worker alone.
 OURS = {"warehouse", "namespace", "table", "dry-run", "part", "part-size-bytes", "engine-queue",
         "engine-above-bytes", "min-row-group-size-bytes"}

@@ -122,6 +122,17 @@ void buf_varint(struct buf *buf, uint64_t value)
         buf_append(buf, spare, size);
 }
 
+void buf_shell_word(struct buf *buf, struct str word)
+{
+    bool is_plain = word.size > 0;
+    for (size_t i = 0; i < word.size; i++)
+        is_plain &= char_is_alphanumeric(word.data[i]) || str_find(STR("._-/:"), word.data[i]) >= 0;
+    buf_str(buf, is_plain ? STR(" ") : STR(" '"));
+    for (size_t i = 0; i < word.size; i++)
+        buf_str(buf, word.data[i] == '\'' ? STR("'\\''") : str_slice(word, i, i + 1));
+    buf_str(buf, is_plain ? STR("") : STR("'"));
+}
+
 void buf_printf(struct buf *buf, const char *format, ...)
 {
     size_t room = buf->failed == STATUS_OK ? buf->capacity - buf->size : 0;

@@ -30,6 +30,8 @@ void buf_u32le(struct buf *buf, uint32_t value);
 void buf_u64le(struct buf *buf, uint64_t value);
 void buf_varint(struct buf *buf, uint64_t value); /* LEB128, at most 10 bytes */
 void buf_text(struct buf *buf, struct str s);     /* its size as a varint, then its bytes */
+/* Appends a space and the word, in quotes if a shell would change it. */
+void buf_shell_word(struct buf *buf, struct str word);
 TN_PRINTF(2, 3) void buf_printf(struct buf *buf, const char *format, ...);
 /* Makes room for `size` more bytes. The caller writes them and adds to buf->size. NULL: it failed,
  * which buf_finish() returns, too. */

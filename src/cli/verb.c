@@ -349,17 +349,6 @@ int verb_drop(struct cli *cli, const char *kind, const char *what)
     return exit_code;
 }
 
-static void write_shell_word(struct buf *out, const char *word)
-{
-    bool is_plain = word[0] != 0;
-    for (const char *at = word; *at != 0; at++)
-        is_plain &= char_is_alphanumeric(*at) || strchr("._-/:", *at) != NULL;
-    buf_str(out, is_plain ? STR(" ") : STR(" '"));
-    for (const char *at = word; *at != 0; at++)
-        buf_str(out, *at == '\'' ? STR("'\\''") : (struct str){at, 1});
-    buf_str(out, is_plain ? STR("") : STR("'"));
-}
-
 void verb_write_command(struct cli *cli, const char *command, const char *argument, struct buf *out)
 {
     verb_write_words(cli, command, (const char *[]){cli->args->words[0], argument}, 2, out);
@@ -372,12 +361,12 @@ void verb_write_words(struct cli *cli, const char *command, const char *const *w
                                        "ca-cert", "client-cert", "client-key"};
     buf_printf(out, "tarn %s", command);
     for (size_t i = 0; i < count; i++)
-        write_shell_word(out, words[i]);
+        buf_shell_word(out, str_from(words[i]));
     for (size_t i = 0; i < COUNTOF(kept); i++) {
         if (!args_has(cli->args, kept[i]))
             continue;
         buf_printf(out, " --%s", kept[i]);
-        write_shell_word(out, print_redacted(cli, str_from(args_get(cli->args, kept[i]))).data);
+        buf_shell_word(out, print_redacted(cli, str_from(args_get(cli->args, kept[i]))));
     }
 }
 

@@ -2,6 +2,7 @@ worker_lib = static_library('worker',
   'append_rows.c', 'gpu_advice.c', 'sample_rows.c', 'snapshot_commit.c', 'snapshot_diff.c',
   'suspicion.c', 'task.c',
   'compact/compact.c', 'compact/compact_cache.c', 'compact/compact_carry.c',
+  'compact/compact_alike.c', 'compact/compact_check.c',
   'compact/compact_changes.c', 'compact/compact_choose.c', 'compact/compact_commit.c',
   'compact/compact_deletes.c', 'compact/compact_divide.c', 'compact/compact_files.c',
   'compact/compact_groups.c', 'compact/compact_inputs.c', 'compact/compact_late.c',
@@ -47,10 +48,10 @@ worker_lib = static_library('worker',
                  iceberg_dep,
                  parquet_dep, duckdb_dep, scan_dep, threads_dep,
                  decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep, usage_dep,
-                 standby_dep, gpu_dep, offload_dep])
+                 standby_dep, gpu_dep, offload_dep, rewrite_dep])
 worker_dep = declare_dependency(link_with: worker_lib, include_directories: src_inc,
   dependencies: [catalog_dep, env_dep, net_dep, object_store_dep, iceberg_dep, parquet_dep,
                  duckdb_dep,
                  scan_dep, decode_dep, kafka_dep, pulsar_dep, removal_dep, writer_dep, delta_dep,
   usage_dep,
-                 standby_dep, gpu_dep, offload_dep])
+                 standby_dep, gpu_dep, offload_dep, rewrite_dep])

@@ -43,11 +43,11 @@ void foreign_update_property(const char *name, struct str value, struct buf *upd
 status foreign_mapping_of(const struct table *table, struct arena *arena, struct diag *diag,
                           const struct json **out)
 {
-    struct str text = table_property(table, FOREIGN_NAME_MAPPING);
+    struct str text = table_property(table, NAME_MAPPING_PROPERTY);
     *out = NULL;
     if (text.size == 0)
         return OK;
-    return foreign_blame(json_parse_document(arena, text, diag, out), STR(FOREIGN_NAME_MAPPING),
+    return foreign_blame(json_parse_document(arena, text, diag, out), STR(NAME_MAPPING_PROPERTY),
                          diag);
 }
 static void write_text(struct buf *out, const char *before, struct str text)
@@ -72,7 +72,7 @@ static status write_properties(const struct foreign_draft *draft, const struct b
     buf_str(out, STR(",\"properties\":{\"write.parquet.compression-codec\":\"zstd\""));
     foreign_write_property(out, STR("write.metadata.path"),
                            table_property(&draft->table, "write.metadata.path"));
-    foreign_write_property(out, STR(FOREIGN_NAME_MAPPING), buf_view(&mapping));
+    foreign_write_property(out, STR(NAME_MAPPING_PROPERTY), buf_view(&mapping));
     buf_str(out, buf_view(own));
     buf_byte(out, '}');
     return buf_finish(&mapping, "a name mapping", draft->diag);

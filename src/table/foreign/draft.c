@@ -112,7 +112,7 @@ static status define_mapping(struct foreign_draft *draft, const struct foreign_h
     foreign_write_mapping(&draft->columns, hidden, &text);
     TRY(json_parse_buf(&text, draft->diag, &mapping));
     if (draft->mapping == NULL || !json_equal(mapping, draft->mapping))
-        foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&text), &draft->own_updates);
+        foreign_update_property(NAME_MAPPING_PROPERTY, buf_view(&text), &draft->own_updates);
     draft->mapping = mapping;
     return OK;
 }
@@ -127,7 +127,7 @@ status foreign_draft_learn(struct foreign_draft *draft, const struct json *names
     TRY(json_parse_buf(&text, draft->diag, &mapping));
     if (json_equal(mapping, draft->mapping))
         return OK;
-    foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&text), &draft->own_updates);
+    foreign_update_property(NAME_MAPPING_PROPERTY, buf_view(&text), &draft->own_updates);
     return json_copy(draft->arena, mapping, draft->diag, &draft->mapping);
 }
 

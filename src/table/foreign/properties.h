@@ -3,7 +3,8 @@
 /*
  * properties.h - the Iceberg properties that tables from all other formats have.
  */
-#define FOREIGN_NAME_MAPPING "schema.name-mapping.default"
+#include "table/schema/name_mapping.h"
+
 /* The format from which a table was adopted: "hive" or "hudi". */
 #define FOREIGN_ADOPTED "adopted-from"
 /* tarn sets it together with gc.enabled=false when it begins to follow a Delta or Hudi table.

@@ -565,6 +565,9 @@ static void write_double(struct lake_type type, double value, struct buf *out)
         buf_str(out, STR("\"NaN\""));
     else if (isinf(value) != 0)
         buf_str(out, value > 0 ? STR("\"Infinity\"") : STR("\"-Infinity\""));
+    else if (fabs(value) < (double)INT64_C(100000000000000000) &&
+             !islessgreater(value, (double)(int64_t)value))
+        buf_printf(out, "%.1f", value); /* Java refuses 5 as the value of a double */
     else
         buf_printf(out, type.kind == SCHEMA_FLOAT ? "%.9g" : "%.17g", value);
 }

@@ -125,6 +125,7 @@ static status read_rules(struct compact_job *job, const struct scope *scope, str
     rules->bytes_max -= u64_min(rules->bytes_max, job->report.spent_bytes);
     if (rules->files_max != UINT64_MAX)
         rules->files_max -= u64_min(rules->files_max, job->report.removed_files);
+    TRY(file_rules_read(job->table.metadata, &job->view.arena, diag, &job->view.columns));
     return check_writable(job, diag);
 }
 

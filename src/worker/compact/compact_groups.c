@@ -46,34 +46,26 @@ static status do_group(struct compact_job *job, const struct compact_group *grou
     return compact_rewrite(job, group, arena, diag, out);
 }
 
-/* Files that cannot be decoded can still be joined, unless they have deletes that need decoding. */
-static bool can_join(const struct compact_group *group)
-{
-    bool can =
-        (group->way == COMPACT_REWRITE || group->way == COMPACT_SPLICE) && group->file_count > 1;
-    for (size_t i = 0; i < group->file_count; i++)
-        can &= !group->files[i].must_decode;
-    return can;
-}
-
 /* G1: *out_done is false when no method can process the files. */
 static status run_group(struct compact_job *job, const struct compact_group *group,
                         struct arena *arena, struct diag *diag, struct compact_made *out,
                         bool *out_done)
 {
-    struct diag second = {.count = 0};
     bool all = false;
     status result = do_group(job, group, arena, diag, out);
     *out_done = is_ok(result);
     if (is_ok(result))
         return OK;
-    TRY(compact_judge(job, group, result, arena, diag, &all));
-    if (all && can_join(group))
-        *out_done = is_ok(compact_splice(job, group, false, arena, &second, out));
-    if (all && !*out_done)
-        TRY(compact_refuse_group(job, group, diag_message(diag, result.code), &second));
+    if (result.code != STATUS_DISPUTED || !out->has_refused)
+        TRY(compact_judge(job, group, result, arena, diag, &all));
+    const struct diag why = *diag;
     diag_reset(diag);
-    return OK;
+    if (!all)
+        return OK;
+    bool may_copy = group->way == COMPACT_REWRITE || group->way == COMPACT_SPLICE;
+    return may_copy && result.code != STATUS_DISPUTED
+               ? compact_join_alike(job, group, &why, arena, diag, out, out_done)
+               : compact_refuse_group(job, group, &why, diag);
 }
 
 static status run_one(struct batch *batch, size_t index, struct diag *diag)
@@ -85,18 +77,18 @@ static status run_one(struct batch *batch, size_t index, struct diag *diag)
     TRY(run_group(job, &batch->groups[index], arena, diag, &batch->made[index],
                   &batch->done[index]));
     ASSERT(!batch->done[index] ||
-           batch->made[index].input_count == batch->groups[index].file_count);
+           batch->made[index].input_count <= batch->groups[index].file_count);
     pthread_mutex_lock(&job->lock);
     job->report.groups_done++;
     job->report.spent_bytes += batch->groups[index].size_bytes;
     worker_task_progress(job->task, "rewriting", job->report.groups_done, job->report.groups,
                          "groups");
     if (batch->done[index])
-        worker_task_log(
-            job->task, LOG_INFO,
-            "group %" PRIu64 " of %" PRIu64 ": %zu files, %" PRIu64 " bytes, became %zu",
-            job->report.groups_done, job->report.groups, batch->groups[index].file_count,
-            batch->groups[index].size_bytes, batch->made[index].output_count);
+        worker_task_log(job->task, LOG_INFO,
+                        "group %" PRIu64 " of %" PRIu64 ": %zu files, %" PRIu64
+                        " bytes, became %zu",
+                        job->report.groups_done, job->report.groups, batch->made[index].input_count,
+                        batch->groups[index].size_bytes, batch->made[index].output_count);
     pthread_mutex_unlock(&job->lock);
     size_t used = atomic_fetch_add(&batch->used_bytes, arena->used_bytes) + arena->used_bytes;
     return used > job->task->memory_bytes

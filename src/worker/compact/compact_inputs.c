@@ -85,6 +85,41 @@ static status fetch_inputs(struct bring *bring)
     return parallel_run(bring->job->fetchers, made->input_count, fetch_input, bring, bring->diag);
 }
 
+static status write_dropped_keys(const struct bring *bring, struct engine_rewrite *work)
+{
+    const struct table *table = bring->job->table.metadata;
+    struct buf ids, text;
+    buf_init(&ids, bring->arena, SIZE_MAX);
+    buf_init(&text, bring->arena, SIZE_MAX);
+    for (size_t i = 0; i < work->equality_count; i++)
+        for (size_t k = 0; k < work->equalities[i].field_count; k++) {
+            int32_t id = work->equalities[i].field_ids[k];
+            bool is_known = schema_field_by_id(table->schema, id) != NULL;
+            const struct schema_field *field;
+            for (size_t at = 0; at < BUF_COUNT(ids, int32_t); at++)
+                is_known |= BUF_ITEMS(ids, int32_t)[at] == id;
+            if (is_known)
+                continue;
+            buf_append(&ids, &id, sizeof(id));
+            TRY(table_find_column(table, id, bring->arena, bring->diag, &field));
+            if (field == NULL || field->parent_id >= 0)
+                continue;
+            /* Dropped columns may share a name, so each gets its id as one. */
+            buf_printf(&text, "%s{\"id\":%d,\"name\":\"%d\",\"type\":",
+                       text.size == 0 ? "{\"fields\":[" : ",", id, id);
+            json_write(&text, json_get(field->json, "type"));
+            if (json_get(field->json, "initial-default") != NULL) {
+                buf_str(&text, STR(",\"initial-default\":"));
+                json_write(&text, json_get(field->json, "initial-default"));
+            }
+            buf_byte(&text, '}');
+        }
+    buf_str(&text, text.size > 0 ? STR("]}") : STR(""));
+    work->dropped_keys = buf_view(&text);
+    TRY(buf_finish(&ids, "the keys of deletes", bring->diag));
+    return buf_finish(&text, "the keys of deletes", bring->diag);
+}
+
 static status fetch_equalities(struct bring *bring, struct engine_rewrite *work)
 {
     const struct data_entry **files;
@@ -106,7 +141,7 @@ static status fetch_equalities(struct bring *bring, struct engine_rewrite *work)
     }
     work->equalities = equalities;
     work->equality_count = count;
-    return OK;
+    return write_dropped_keys(bring, work);
 }
 
 status compact_bring(struct compact_job *job, struct compact_made *made, const char *folder,
@@ -125,8 +160,7 @@ status compact_bring(struct compact_job *job, struct compact_made *made, const c
     TRY(compact_read_deleted(job, made, arena, diag));
     TRY(fetch_inputs(&bring));
     TRY(fetch_equalities(&bring, work));
-    (void)json_as_str(json_get(job->table.metadata->properties, "schema.name-mapping.default"),
-                      &work->name_mapping);
+    work->name_mapping = table_property(job->table.metadata, NAME_MAPPING_PROPERTY);
     work->inputs = bring.inputs;
     work->input_count = made->input_count;
     return OK;

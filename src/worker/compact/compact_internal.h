@@ -6,6 +6,7 @@
 #include "table/iceberg/positions.h"
 #include "table/iceberg/snapshot_write.h"
 #include "table/parquet/gpu_layout.h"
+#include "table/rewrite/file_census.h"
 #include "worker/compact/compact_plan.h"
 #include "worker/compact/compact_snapshot.h"
 #include "worker/duckdb/engine.h"
@@ -59,6 +60,7 @@ struct compact_view {
     struct arena arena; /* also of the job's table */
     struct scan_specs specs;
     struct scan_filter filter;
+    struct file_rules columns;
     struct manifest_file *lines;
     size_t line_count;
     uint64_t data_files, delete_files;
@@ -68,6 +70,7 @@ struct compact_view {
 enum { COMPACT_REFUSED_SHOWN = 20 };
 struct compact_refused {
     struct str path, why;
+    bool is_disputed; /* the table's owner should know */
 };
 
 /* The groups of all plans, for a program that carries them out. */
@@ -137,6 +140,7 @@ struct compact_made {
     struct compact_read_late *late; /* compact_late.c keeps here what it has read */
     struct arena *arena;            /* of the group */
     bool is_lost;                   /* the table has changed so that the outputs no longer fit */
+    bool has_refused;               /* some inputs are disputed, and were refused */
     bool changes_spec; /* the outputs lie in partitions of another spec than the inputs */
 };
 
@@ -296,6 +300,33 @@ status compact_places_open(const struct scan_spec *spec, struct arena *arena, st
                            struct engine_parting *out);
 const struct scan_partition *compact_places_get(const struct engine_parting *parting, size_t place);
 
+/* compact_check.c: the censuses of a group's inputs and outputs (table/rewrite). */
+struct compact_check {
+    struct compact_job *job;
+    struct compact_made *made;
+    bool is_trial; /* it refuses no file */
+    struct census inputs, outputs, file;
+};
+status compact_check_init(struct compact_check *check, struct compact_job *job,
+                          struct compact_made *made, bool is_trial, struct arena *arena,
+                          struct diag *diag);
+/* Adds all inputs. Either array may be NULL: `copies` names their local copies, and `footers` has
+ * them opened. DISPUTED: made->has_refused tells whether it has refused files. */
+status compact_check_inputs(struct compact_check *check, const struct engine_input *copies,
+                            const struct parquet_file *footers, struct diag *diag);
+/* Adds a new file, for census_compare. DISPUTED. */
+status compact_check_output(struct compact_check *check, const struct parquet_file *file,
+                            const struct scan_partition *partition, struct diag *diag);
+/* Refuses the disputed files of a group that an engine is to rewrite, and takes them out of it. */
+status compact_check_for_engine(struct compact_job *job, struct compact_group *group,
+                                struct diag *diag);
+
+/* compact_alike.c: for a group that cannot be decoded. Copies the row groups of the most files
+ * that are alike, and refuses with `why` the files that are like no other. */
+status compact_join_alike(struct compact_job *job, const struct compact_group *group,
+                          const struct diag *why, struct arena *arena, struct diag *diag,
+                          struct compact_made *out, bool *out_done);
+
 /* compact_refuse.c: runs before a plan is made, and marks the files that must stay unchanged. */
 status compact_refuse_known(struct compact_job *job, struct diag *diag);
 /* Whether the files themselves caused a failure, so that neither waiting nor another worker would
@@ -310,8 +341,13 @@ status compact_judge(struct compact_job *job, const struct compact_group *group,
                      struct arena *arena, struct diag *diag, bool *out_all);
 /* After the last round. UNAVAILABLE: nothing was done, because files were out of reach. */
 status compact_check_reached(const struct compact_job *job, struct diag *diag);
+/* `why` has the failure. Any thread. */
+status compact_refuse_file(struct compact_job *job, const struct compact_source *source,
+                           const struct diag *why, struct diag *diag);
 status compact_refuse_group(struct compact_job *job, const struct compact_group *group,
-                            const char *why, struct diag *diag);
+                            const struct diag *why, struct diag *diag);
+/* Has a new plan made for the files that are neither rewritten nor refused. Any thread. */
+void compact_leave_others(struct compact_job *job);
 
 /* compact_groups.c: whether files of the snapshot lack row ids. If so, the first commit assigns ids
  * to all files, and groups that were planned without ids are lost. */

@@ -110,11 +110,14 @@ status compact_list_groups(struct compact_job *job, const struct compact_plan *p
 {
     struct compact_report *report = &job->report;
     for (size_t i = 0; i < plan->group_count; i++) {
-        const struct compact_group *group = &plan->groups[i];
+        struct compact_group *group = &plan->groups[i];
         if (job->listing->text.size > job->task->memory_bytes / MEMORY_SHARE) {
             report->left[COMPACT_LEFT_LIMIT] += group->file_count;
             continue;
         }
+        TRY(compact_check_for_engine(job, group, diag));
+        if (group->file_count == 0)
+            continue;
         TRY(note_deletes(job, group, diag));
         write_group(job, group);
         report->removed_files += group->file_count;

@@ -55,7 +55,7 @@ static void write_refused(const struct compact_job *job, struct json_writer *w)
 static status read_refused(struct compact_job *job, const struct json *result, struct diag *diag)
 {
     const struct json *first = json_at(json_get(result, "refused"), 0);
-    struct compact_refused refused;
+    struct compact_refused refused = {.is_disputed = false};
     if (job->refused_count > 0 || !json_as_str(json_get(first, "file"), &refused.path) ||
         !json_as_str(json_get(first, "why"), &refused.why))
         return OK;

@@ -109,16 +109,24 @@ static status sweep(struct worker_task *task, const struct compact_listing *list
 }
 
 /* With access control, an engine must not choose the files: a manifest may name those of another
- * table, and the engine may have the keys to copy their rows. */
+ * table, and the engine may have the keys to copy their rows. Nor may it if the table has a name
+ * mapping, because it would drop the columns that the mapping lacks. */
 static bool needs_plan(struct worker_task *task)
 {
     struct remote_table table = {.store = NULL};
     struct diag ignored = {.count = 0};
-    return json_get(task->input, "part") != NULL || json_get(task->input, "limits") != NULL ||
-           property_flag(task->input, "dry-run", false) ||
-           !is_ok(remote_table_named(task->input, &ignored, &table)) ||
-           !is_ok(remote_table_find_root(task->remote, task->arena, &ignored, &table)) ||
-           table.is_confined;
+    if (json_get(task->input, "part") != NULL || json_get(task->input, "limits") != NULL ||
+        property_flag(task->input, "dry-run", false) ||
+        !is_ok(remote_table_named(task->input, &ignored, &table)) ||
+        !is_ok(remote_table_find_root(task->remote, task->arena, &ignored, &table)) ||
+        table.is_confined)
+        return true;
+    /* The engine may have keys that this worker lacks, so only the metadata has to load. */
+    (void)is_ok(remote_table_load(task->remote, task->arena, &ignored, &table));
+    bool has_mapping =
+        table.metadata != NULL && table_property(table.metadata, NAME_MAPPING_PROPERTY).size > 0;
+    remote_table_close(&table);
+    return has_mapping;
 }
 
 status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag)

@@ -36,11 +36,11 @@ static bool is_refused(const struct compact_job *job, struct str path)
 }
 
 static status refuse(struct compact_job *job, const struct compact_source *source, const char *why,
-                     struct diag *diag)
+                     bool is_disputed, struct diag *diag)
 {
     struct arena *arena = job->task->arena;
     struct compact_refused refused = {arena_copy(arena, source->path),
-                                      arena_copy(arena, str_from(why))};
+                                      arena_copy(arena, str_from(why)), is_disputed};
     if (refused.path.data == NULL || refused.why.data == NULL ||
         !arena_grow(arena, (void **)&job->refused, sizeof refused, job->refused_count,
                     &job->refused_room))
@@ -86,7 +86,7 @@ static status refuse_duplicates(struct compact_job *job, struct diag *diag)
         if (all[i - 1].hash != all[i].hash || !str_eq(one->path, other->path))
             continue;
         if (!one->stays && !is_refused(job, one->path))
-            result = refuse(job, one, "the table has this file more than once", diag);
+            result = refuse(job, one, "the table has this file more than once", false, diag);
         one->stays = other->stays = true;
     }
     arena_deinit(&arena);
@@ -113,7 +113,7 @@ static status refuse_unreadable(struct compact_job *job, struct diag *diag)
                              : FAIL(&why, UNSUPPORTED, "it is in another format than Parquet");
         source->stays = !is_ok(checked);
         if (source->stays)
-            result = refuse(job, source, diag_message(&why, checked.code), diag);
+            result = refuse(job, source, diag_message(&why, checked.code), false, diag);
     }
     arena_deinit(&arena);
     return result;
@@ -135,7 +135,7 @@ static bool is_about_files(status result)
 {
     return result.code == STATUS_UNSUPPORTED || result.code == STATUS_INVALID ||
            result.code == STATUS_NOT_FOUND || result.code == STATUS_DENIED ||
-           result.code == STATUS_INTERNAL;
+           result.code == STATUS_INTERNAL || result.code == STATUS_DISPUTED;
 }
 
 /* An internal error may leave the library's database unusable. */
@@ -165,7 +165,7 @@ bool compact_blames_files(struct compact_job *job, status failure)
 struct trial {
     struct compact_job *job;
     const struct compact_group *group;
-    struct str *why; /* of each file; data == NULL: it can be rewritten, or was not tried */
+    struct compact_refused *why; /* of each file; zeros: it can be rewritten, or was not tried */
     size_t tried, failed;
     struct arena *arena;
 };
@@ -197,7 +197,8 @@ static status try_file(struct trial *trial, size_t index, struct diag *diag)
     if (result.code == STATUS_INTERNAL)
         forget_engine(trial->job);
     trial->failed++;
-    return TEXT_COPY(trial->arena, trial->why[index], str_from(text), diag);
+    trial->why[index].is_disputed = result.code == STATUS_DISPUTED;
+    return TEXT_COPY(trial->arena, trial->why[index].why, str_from(text), diag);
 }
 
 /* Tests a sample first, and skips the other files if the whole sample fails (R2). */
@@ -220,23 +221,37 @@ static status refuse_failed(const struct trial *trial, struct diag *diag)
     status result = OK;
     pthread_mutex_lock(&job->lock);
     for (size_t i = 0; i < trial->group->file_count && is_ok(result); i++)
-        if (trial->why[i].data != NULL)
+        if (trial->why[i].why.data != NULL)
             result = refuse(job, &job->snapshot.files[trial->group->files[i].index],
-                            trial->why[i].data, diag);
+                            trial->why[i].why.data, trial->why[i].is_disputed, diag);
     job->leaves_others |= is_ok(result);
     pthread_mutex_unlock(&job->lock);
     return result;
 }
 
-status compact_refuse_group(struct compact_job *job, const struct compact_group *group,
-                            const char *why, struct diag *diag)
+status compact_refuse_file(struct compact_job *job, const struct compact_source *source,
+                           const struct diag *why, struct diag *diag)
 {
-    status result = OK;
+    bool is_disputed = why->count > 0 && why->frames[0].code == STATUS_DISPUTED;
     pthread_mutex_lock(&job->lock);
-    for (size_t i = 0; i < group->file_count && is_ok(result); i++)
-        result = refuse(job, &job->snapshot.files[group->files[i].index], why, diag);
+    status result = refuse(job, source, diag_message(why, STATUS_UNSUPPORTED), is_disputed, diag);
     pthread_mutex_unlock(&job->lock);
     return result;
+}
+
+status compact_refuse_group(struct compact_job *job, const struct compact_group *group,
+                            const struct diag *why, struct diag *diag)
+{
+    for (size_t i = 0; i < group->file_count; i++)
+        TRY(compact_refuse_file(job, &job->snapshot.files[group->files[i].index], why, diag));
+    return OK;
+}
+
+void compact_leave_others(struct compact_job *job)
+{
+    pthread_mutex_lock(&job->lock);
+    job->leaves_others = true;
+    pthread_mutex_unlock(&job->lock);
 }
 
 status compact_check_reached(const struct compact_job *job, struct diag *diag)
@@ -255,7 +270,7 @@ status compact_judge(struct compact_job *job, const struct compact_group *group,
 {
     struct trial trial = {.job = job,
                           .group = group,
-                          .why = ARENA_ARRAY(arena, struct str, group->file_count),
+                          .why = ARENA_ARRAY(arena, struct compact_refused, group->file_count),
                           .arena = arena};
     struct diag other = {.count = 0};
     bool is_place = failure.code == STATUS_NOT_FOUND || failure.code == STATUS_DENIED;

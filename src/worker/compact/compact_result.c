@@ -77,6 +77,18 @@ void compact_report_add(struct compact_report *report, const struct compact_repo
         u64_max(report->left[COMPACT_LEFT_LIMIT], part->left[COMPACT_LEFT_LIMIT]);
 }
 
+/* `key` is NULL in an array. */
+static void write_file(const struct compact_refused *refused, const char *key,
+                       struct json_writer *w)
+{
+    if (key != NULL)
+        jw_key(w, key);
+    jw_object(w);
+    jw_put_str(w, "file", refused->path);
+    jw_put_str(w, "why", refused->why);
+    jw_end(w);
+}
+
 /* Writes the first of the refused files, and the reasons. */
 static void write_refused(const struct compact_job *job, struct json_writer *w)
 {
@@ -85,14 +97,15 @@ static void write_refused(const struct compact_job *job, struct json_writer *w)
     jw_put_str(w, "reason",
                arena_printf(job->task->arena, "%.*s: %.*s", STR_ARG(job->refused->path),
                             STR_ARG(job->refused->why)));
+    const struct compact_refused *disputed = job->refused;
+    while (disputed + 1 < job->refused + job->refused_count && !disputed->is_disputed)
+        disputed++;
+    if (disputed->is_disputed) /* the leader makes a condition of it */
+        write_file(disputed, "disputed", w);
     jw_put_array(w, "refused");
     for (size_t i = 0;
-         i < job->refused_count && i < COMPACT_REFUSED_SHOWN && w->buf->size < REFUSED_BYTES; i++) {
-        jw_object(w);
-        jw_put_str(w, "file", job->refused[i].path);
-        jw_put_str(w, "why", job->refused[i].why);
-        jw_end(w);
-    }
+         i < job->refused_count && i < COMPACT_REFUSED_SHOWN && w->buf->size < REFUSED_BYTES; i++)
+        write_file(&job->refused[i], NULL, w);
     jw_end(w);
 }
 

@@ -23,6 +23,8 @@ struct rewrite {
     struct engine_parting parting; /* when partitions change */
     struct engine_program program;
     struct engine_result result;
+    struct arena censuses;
+    struct compact_check check;
     struct str *paths; /* of the outputs, in the table's store */
 };
 
@@ -195,6 +197,29 @@ static status read_output(struct rewrite *rewrite, size_t index, struct parquet_
     return OK;
 }
 
+static const struct scan_partition *partition_of(const struct rewrite *rewrite, size_t index)
+{
+    return rewrite->made->changes_spec
+               ? compact_places_get(&rewrite->parting, rewrite->result.outputs[index].place)
+               : rewrite->made->inputs[0]->partition;
+}
+
+/* The engine has compared its number of rows with the inputs' deletes. */
+static status check_outputs(struct rewrite *rewrite)
+{
+    struct compact_check *check = &rewrite->check;
+    for (size_t i = 0; i < rewrite->result.output_count; i++) {
+        const struct engine_output *output = &rewrite->result.outputs[i];
+        struct parquet_file file;
+        TRY(compact_read_footer(rewrite->job, output->path, output->path.data,
+                                (int64_t)output->size_bytes, &rewrite->censuses, rewrite->diag,
+                                &file));
+        TRY(compact_check_output(check, &file, partition_of(rewrite, i), rewrite->diag));
+    }
+    return census_compare(&check->inputs, &check->outputs,
+                          check->inputs.rows - (int64_t)rewrite->result.rows, rewrite->diag);
+}
+
 static status keep_outputs(struct rewrite *rewrite)
 {
     struct compact_job *job = rewrite->job;
@@ -210,14 +235,11 @@ static status keep_outputs(struct rewrite *rewrite)
                               rewrite->arena, rewrite->diag, &rewrite->paths[i]));
     for (size_t i = 0; i < count; i++) {
         const struct engine_output *output = &rewrite->result.outputs[i];
-        const struct scan_partition *partition =
-            made->changes_spec ? compact_places_get(&rewrite->parting, output->place)
-                               : made->inputs[0]->partition;
         struct parquet_file file;
         TRY(read_output(rewrite, i, &file));
         TRY(compact_finish_footer(job, output->path.data, rewrite->arena, rewrite->diag, &file));
-        TRY(compact_describe(job, &file, rewrite->paths[i], partition, rewrite->arena,
-                             rewrite->diag, &made->outputs[i]));
+        TRY(compact_describe(job, &file, rewrite->paths[i], partition_of(rewrite, i),
+                             rewrite->arena, rewrite->diag, &made->outputs[i]));
         made->outputs[i].has_sort_order = rewrite->work.order == ENGINE_ORDER_SORT;
         made->outputs[i].sort_order_id = job->table.metadata->sort_order_id;
     }
@@ -253,12 +275,16 @@ static status run(struct rewrite *rewrite)
     TRY(set_options(rewrite));
     TRY(compact_bring(rewrite->job, rewrite->made, rewrite->folder, rewrite->arena, rewrite->diag,
                       &rewrite->work));
+    TRY(compact_check_init(&rewrite->check, rewrite->job, rewrite->made, rewrite->group->is_trial,
+                           &rewrite->censuses, rewrite->diag));
+    TRY(compact_check_inputs(&rewrite->check, rewrite->work.inputs, NULL, rewrite->diag));
     TRY(compact_take_engine(rewrite->job, rewrite->diag));
     status result = engine_rewrite(rewrite->job->engine, &rewrite->work, rewrite->arena,
                                    rewrite->diag, &rewrite->result);
     rewrite->job->report.encoded_groups += rewrite->result.is_encoded_again;
     compact_give_engine(rewrite->job);
     TRY(result);
+    TRY(check_outputs(rewrite));
     if (rewrite->group->is_trial)
         return OK;
     TRY(keep_places(rewrite));
@@ -279,7 +305,9 @@ status compact_rewrite(struct compact_job *job, const struct compact_group *grou
     if (folder.data == NULL)
         return NO_MEMORY(diag);
     TRY(compact_made_init(job, group, arena, diag, out));
+    arena_init(&rewrite.censuses, allocator_heap(), job->task->memory_bytes);
     status result = run(&rewrite);
+    arena_deinit(&rewrite.censuses);
     status removed = scratch_remove(env, folder.data, is_ok(result) ? diag : NULL);
     return is_ok(result) ? removed : result;
 }

@@ -77,6 +77,7 @@ static status join(struct splice *splice, struct arena *arena, struct diag *diag
     struct compact_job *job = splice->job;
     size_t count = splice->group->file_count;
     struct splice_input *inputs = ARENA_ARRAY(arena, struct splice_input, count);
+    struct compact_check check;
     struct splice_plan plan;
     struct str path;
     if (inputs == NULL)
@@ -89,8 +90,12 @@ static status join(struct splice *splice, struct arena *arena, struct diag *diag
         inputs[i] = (struct splice_input){.file = &splice->files[i],
                                           .first_row_id = out->inputs[i]->first_row_id,
                                           .sequence_number = out->inputs[i]->sequence_number};
+    TRY(compact_check_init(&check, job, out, false, &splice->arenas[0], diag));
+    TRY(compact_check_inputs(&check, NULL, splice->files, diag));
     TRY(splice_plan(arena, inputs, count, job->table.metadata->format_version >= 3, diag, &plan));
     ASSERT(plan.range_count == count && out->input_count == count); /* no input is left out */
+    TRY(compact_check_output(&check, &plan.output, out->inputs[0]->partition, diag));
+    TRY(census_compare(&check.inputs, &check.outputs, 0, diag));
     TRY(compact_name_file(job, "parquet", arena, diag, &path));
     TRY(compose(splice, &plan, path, arena, diag));
     out->output_count = 1;

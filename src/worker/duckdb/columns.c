@@ -7,6 +7,8 @@
  */
 #include "worker/duckdb/columns.h"
 
+#include "table/schema/name_mapping.h"
+
 enum { DECIMAL_DIGITS_MAX = 38 };
 
 /* --- from a table's schema --- */
@@ -253,27 +255,20 @@ static bool has_ids(const struct column *column)
     return found;
 }
 
-/* `fields` is a level of the mapping: [{"field-id": 1, "names": ["id"], "fields": [...]}] */
-static void map_level(const struct json *fields, struct column *parent)
+static void map_level(const struct name_mapping *level, struct column *parent)
 {
     static const char *const parts[2][2] = {{"element", NULL}, {"key", "value"}};
     ASSERT(parent->kind == COLUMN_STRUCT || parent->child_count <= 2);
     for (size_t i = 0; i < parent->child_count; i++) {
         struct column *child = &parent->children[i];
-        struct str name = child->name, known;
+        struct str name = child->name;
         if (parent->kind != COLUMN_STRUCT)
             name = str_from(parts[parent->kind == COLUMN_MAP][i]);
-        const struct json *field, *text;
-        struct json_iter iter = json_iter(fields);
-        while (json_next(&iter, NULL, &field)) {
-            struct json_iter names = json_iter(json_get(field, "names"));
-            while (json_next(&names, NULL, &text)) {
-                if (!json_as_str(text, &known) || !str_eq(known, name))
-                    continue;
-                (void)json_as_i32(json_get(field, "field-id"), &child->id);
-                map_level(json_get(field, "fields"), child);
-            }
-        }
+        const struct name_mapping *entry = name_mapping_named(level, name, i);
+        if (entry == NULL)
+            continue;
+        child->id = entry->id;
+        map_level(entry, child);
     }
 }
 
@@ -286,9 +281,9 @@ status columns_map_names(struct arena *arena, struct str mapping, struct diag *d
         return FAIL(
             diag, UNSUPPORTED,
             "a data file has no field-ids, and the table has no schema.name-mapping.default");
-    const struct json *json;
-    TRY(json_parse_document(arena, mapping, diag, &json));
-    map_level(json, root);
+    struct name_mapping names;
+    TRY(name_mapping_parse(arena, mapping, diag, &names));
+    map_level(&names, root);
     return OK;
 }
 

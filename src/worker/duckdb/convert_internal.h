@@ -7,7 +7,7 @@
  *     read each column. While the rows are converted, tarn_cell keeps a tally of all values. If the
  *     tallies then suggest anything else, the files are converted again. So a type follows from all
  *     values, and a usual file is read only once.
- * V2  A value that has a type in its file is converted only if converting it back gives the value.
+ * V2  A value that has a type in its file is converted only as conversion.h allows.
  */
 #include "worker/decode/cell.h"
 #include "worker/duckdb/convert.h"

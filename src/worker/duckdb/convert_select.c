@@ -53,7 +53,7 @@ static void write_reader(const struct convert_run *run, size_t index, struct buf
             sql_name(sql, sources->items[i].column.name);
         buf_byte(sql, ':');
         buf_clear(&type);
-        project_type(&type, &sources->items[i].column);
+        conversion_write_type(&type, &sources->items[i].column);
         sql_text(sql, buf_view(&type));
         buf_str(sql, i + 1 == sources->count ? STR("}") : STR(""));
     }
@@ -161,13 +161,6 @@ static void write_text(const struct convert_run *run, const struct convert_field
     buf_str(sql, gets_zone ? STR("))") : STR(")"));
 }
 
-static void write_error(const struct convert_field *field, const char *what, struct buf *sql)
-{
-    buf_str(sql, STR("error('the column ' || "));
-    sql_text(sql, str_cut(field->column.name, 100));
-    buf_printf(sql, " || ' %s)", what);
-}
-
 static bool is_time(struct str type)
 {
     return str_starts(type, STR("TIMESTAMP")) || str_is(type, "DATE");
@@ -203,56 +196,15 @@ static status check_meaning(const struct convert_run *run, const struct column *
                     : "write the file with the type that the table has");
 }
 
-/* The library converts a double to a decimal in binary. The text of a number keeps its digits. */
-static status with_texts(const struct convert_run *run, const struct column *from,
-                         struct column *out)
-{
-    *out = *from;
-    if (run->convert->format == CONVERT_JSON && str_is(from->type, "DOUBLE"))
-        out->type = STR("VARCHAR");
-    TRY(ALLOCATE(run->arena, out->children, from->child_count + 1, run->diag));
-    for (size_t i = 0; i < from->child_count; i++)
-        TRY(with_texts(run, &from->children[i], &out->children[i]));
-    return OK;
-}
-
-static status type_of(const struct convert_run *run, const struct column *column, struct str *out)
-{
-    struct buf text;
-    buf_init(&text, run->arena, REWRITE_SQL_BYTES_MAX);
-    project_type(&text, column);
-    *out = buf_view(&text);
-    return buf_finish(&text, "a type", run->diag);
-}
-
-/* Keeps a value only if it comes back from the table's type unchanged (V2). */
 static status write_checked(const struct convert_run *run, const struct convert_source *source,
                             const struct column *target, struct str value, struct buf *sql)
 {
-    struct str from, between, to, converted, what;
-    struct column texts;
-
-    TRY(check_meaning(run, &source->column, target, target->name));
-    TRY(with_texts(run, &source->column, &texts));
-    TRY(type_of(run, &source->column, &from));
-    TRY(type_of(run, &texts, &between));
-    TRY(type_of(run, target, &to));
-    if (str_eq(from, to)) {
-        buf_str(sql, value);
-        return OK;
-    }
-    TRY(TEXT_PRINTF(run->arena, converted, run->diag, "CAST(CAST(%.*s AS %.*s) AS %.*s)",
-                    STR_ARG(value), STR_ARG(between), STR_ARG(to)));
-    TRY(TEXT_PRINTF(run->arena, what, run->diag,
-                    "has a value that would change in the table: ' || "
-                    "left(CAST(%.*s AS VARCHAR), 100)",
-                    STR_ARG(value)));
-    buf_printf(
-        sql, "CASE WHEN CAST(CAST(%.*s AS %.*s) AS %.*s) IS NOT DISTINCT FROM %.*s THEN %.*s ELSE ",
-        STR_ARG(converted), STR_ARG(between), STR_ARG(from), STR_ARG(value), STR_ARG(converted));
-    write_error(source->field, what.data, sql);
-    buf_str(sql, STR(" END"));
-    return OK;
+    const struct conversion conversion = {run->convert->format == CONVERT_JSON ? CONVERSION_JSON
+                                                                               : CONVERSION_TYPED,
+                                          target->name, run->arena, run->diag};
+    if (!str_is(source->column.type, "BLOB") || !str_is(target->type, "VARCHAR"))
+        TRY(check_meaning(run, &source->column, target, target->name));
+    return conversion_write(&conversion, target, &source->column, value, sql);
 }
 
 static status write_typed(const struct convert_run *run, const struct convert_source *source,
@@ -261,10 +213,6 @@ static status write_typed(const struct convert_run *run, const struct convert_so
     struct column target = source->field->column;
     struct str type = source->column.type;
 
-    if (str_is(type, "BLOB") && str_is(target.type, "VARCHAR")) {
-        buf_printf(sql, "decode(%.*s)", STR_ARG(value)); /* fails unless it is UTF-8 */
-        return OK;
-    }
     if (!is_time(type) || is_zoned(type) || !is_zoned(target.type) ||
         run->convert->options.time_zone.size == 0)
         return write_checked(run, source, &target, value, sql);
@@ -342,7 +290,7 @@ static status write_column(const struct convert_run *run, size_t file,
         TRY(at < sources->count ? write_typed(run, &sources->items[at], given, &value)
                                 : write_missing(run, field, &value));
     buf_str(&value, STR(" AS "));
-    project_type(&value, &field->column);
+    conversion_write_type(&value, &field->column);
     buf_byte(&value, ')');
     if (has_required(&field->column)) {
         buf_str(sql, STR("CASE WHEN "));
@@ -352,7 +300,7 @@ static status write_column(const struct convert_run *run, size_t file,
         else
             TRY(write_lack(run, &field->column, buf_view(&value), 0, sql));
         buf_str(sql, STR(" THEN "));
-        write_error(field, "lacks a value that the table requires'", sql);
+        conversion_write_error(field->column.name, "lacks a value that the table requires'", sql);
         buf_str(sql, STR(" ELSE "));
     }
     buf_str(sql, buf_view(&value));

@@ -93,6 +93,7 @@ enum engine_order {
 struct engine_rewrite {
     struct str schema;       /* JSON, the table's current one */
     struct str name_mapping; /* JSON of schema.name-mapping.default, for files without field-ids */
+    struct str dropped_keys; /* JSON like a schema's: keys of `equalities` that `schema` lacks */
     const struct engine_input *inputs;
     size_t input_count;
     const struct engine_equality *equalities;

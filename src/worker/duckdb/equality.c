@@ -5,7 +5,7 @@
  * Spec: https://iceberg.apache.org/spec/#equality-delete-files. Null equals null. As in Iceberg's
  * Java library, NaN equals NaN, and -0.0 differs from 0.0. Keys are compared with the table's
  * current types, since a column may have been renamed or widened between a data file and its delete
- * file. A column that was dropped from the table is compared with the delete file's type.
+ * file. A column that was dropped from the table keeps its last type and its default.
  *
  * Delete files with the same keys are applied by one statement. Of each key only the largest
  * sequence number matters.
@@ -24,6 +24,7 @@ struct equality {
     struct engine_source *sources;
     struct arena *arena;
     struct diag *diag;
+    struct column dropped;
 };
 
 static bool same_keys(const struct engine_equality *a, const struct engine_equality *b)
@@ -32,8 +33,16 @@ static bool same_keys(const struct engine_equality *a, const struct engine_equal
            memcmp(a->field_ids, b->field_ids, a->field_count * sizeof *a->field_ids) == 0;
 }
 
-/* Builds a struct of the key columns. They are the table's, or the delete file's if the table
- * has dropped them. */
+static bool is_in_all_files(const struct equality *e, int32_t id)
+{
+    for (size_t i = 0; i < e->files->count; i++)
+        if (column_child(&e->files->files[i].group->root, id) == NULL)
+            return false;
+    return true;
+}
+
+/* Builds a struct of the key columns. They are the delete file's if no schema of the table has
+ * them any more. Then their defaults are lost, which only format version 3 has. */
 static status find_keys(struct equality *e, const struct engine_equality *first,
                         const struct column *deletes, struct column *out)
 {
@@ -42,6 +51,8 @@ static status find_keys(struct equality *e, const struct engine_equality *first,
     for (size_t i = 0; i < first->field_count; i++) {
         const struct column *key = column_child(e->table, first->field_ids[i]);
         if (key == NULL)
+            key = column_child(&e->dropped, first->field_ids[i]);
+        if (key == NULL && (!e->rewrite->lineage || is_in_all_files(e, first->field_ids[i])))
             key = column_child(deletes, first->field_ids[i]);
         if (key == NULL || key->kind != COLUMN_LEAF)
             return FAIL(e->diag, UNSUPPORTED,
@@ -160,6 +171,8 @@ status equality_apply(struct engine *engine, const struct engine_rewrite *rewrit
     struct positions **dropped = ARENA_ARRAY(arena, struct positions *, files->count);
     if (dropped == NULL)
         return NO_MEMORY(diag);
+    if (rewrite->dropped_keys.size > 0)
+        TRY(columns_of_schema(arena, rewrite->dropped_keys, diag, &e.dropped));
     for (size_t i = 0; i < rewrite->equality_count; i++) {
         bool is_new = true;
         for (size_t j = 0; j < i && is_new; j++)

@@ -1,6 +1,6 @@
 duckdb_lib = static_library('duckdb',
   'column_types.c', 'convert.c', 'convert_fields.c', 'convert_select.c', 'convert_tally.c',
-  'convert_text.c', 'filter.c',
+  'conversion.c', 'convert_text.c', 'filter.c',
   'columns.c', 'cut.c', 'distinct.c', 'engine.c', 'equality.c', 'files.c', 'functions.c',
   'inputs.c', 'json_rows.c', 'library.c', 'moves.c', 'order.c', 'parting.c', 'position_deletes.c',
   'program_request.c', 'program_result.c', 'project.c',

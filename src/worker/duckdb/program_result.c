@@ -265,7 +265,7 @@ static status encode_again(struct result *result)
                        : at > 0 ? " UNION ALL SELECT "
                                 : "SELECT ",
                        i);
-            project_type(&sql, column_at(job, i));
+            conversion_write_type(&sql, column_at(job, i));
             buf_printf(&sql, ") AS o%zu", i);
         }
         write_files(result, at, 1, 'c', &sql);

@@ -14,6 +14,7 @@ struct projector {
     struct arena *arena;
     struct diag *diag;
     struct buf *sql;
+    struct str constants; /* as in struct engine_input */
 };
 
 /* --- a field that the file lacks --- */
@@ -51,35 +52,17 @@ status project_literal(struct arena *arena, const struct column *to, const struc
     return write_literal(&(struct projector){arena, diag, sql}, to, value);
 }
 
-void project_type(struct buf *sql, const struct column *column)
+static status write_missing(struct projector *p, const struct column *to)
 {
-    switch (column->kind) {
-    case COLUMN_LEAF: buf_str(sql, column->type); return;
-    case COLUMN_LIST:
-        project_type(sql, &column->children[0]);
-        buf_str(sql, STR("[]"));
-        return;
-    case COLUMN_MAP: buf_str(sql, STR("MAP(")); break;
-    case COLUMN_STRUCT: buf_str(sql, STR("STRUCT(")); break;
+    const struct json *value = NULL;
+    if (p->constants.size > 0) {
+        TRY(json_parse_document(p->arena, p->constants, p->diag, &value));
+        value = json_get_str(value, arena_printf(p->arena, "%d", to->id));
     }
-    for (size_t i = 0; i < column->child_count; i++) {
-        if (i > 0)
-            buf_byte(sql, ',');
-        if (column->kind == COLUMN_STRUCT) {
-            sql_name(sql, column->children[i].name);
-            buf_byte(sql, ' ');
-        }
-        project_type(sql, &column->children[i]);
-    }
-    buf_byte(sql, ')');
-}
-
-static status write_missing(struct projector *p, const struct column *to, const struct json *value)
-{
     buf_str(p->sql, STR("CAST("));
-    TRY(write_literal(p, to, value));
+    TRY(write_literal(p, to, value != NULL ? value : to->initial));
     buf_str(p->sql, STR(" AS "));
-    project_type(p->sql, to);
+    conversion_write_type(p->sql, to);
     buf_byte(p->sql, ')');
     return OK;
 }
@@ -112,7 +95,7 @@ static status write_struct(struct projector *p, const struct column *to, const s
         buf_str(p->sql, STR(" := "));
         ptrdiff_t place = project_place(from, field->id);
         if (place < 0) {
-            TRY(write_missing(p, field, field->initial));
+            TRY(write_missing(p, field));
             continue;
         }
         struct str part =
@@ -156,17 +139,6 @@ static status write_map(struct projector *p, const struct column *to, const stru
     return OK;
 }
 
-/* Some writers do not mark text columns as text. A cast from bytes to text would escape bytes. */
-static void write_cast(struct buf *sql, struct str to, struct str from, struct str value)
-{
-    if (str_is(to, "VARCHAR") && str_is(from, "BLOB"))
-        buf_printf(sql, "decode(%.*s)", STR_ARG(value));
-    else if (str_is(to, "BLOB") && str_is(from, "VARCHAR"))
-        buf_printf(sql, "encode(%.*s)", STR_ARG(value));
-    else
-        buf_printf(sql, "CAST(%.*s AS %.*s)", STR_ARG(value), STR_ARG(to));
-}
-
 static status write_value(struct projector *p, const struct column *to, const struct column *from,
                           struct str value, unsigned depth)
 {
@@ -184,11 +156,8 @@ static status write_value(struct projector *p, const struct column *to, const st
     case COLUMN_MAP: return write_map(p, to, from, value, depth);
     case COLUMN_LEAF: break;
     }
-    if (str_is(to->type, "TIMESTAMP_NS") && str_is(from->type, "TIMESTAMP"))
-        return FAIL(p->diag, UNSUPPORTED, /* the last three digits of an INT96 are not read */
-                    "column %.*s of a data file would lose nanoseconds", STR_ARG(from->name));
-    write_cast(p->sql, to->type, from->type, value);
-    return OK;
+    const struct conversion conversion = {CONVERSION_STORED, from->name, p->arena, p->diag};
+    return conversion_write(&conversion, to, from, value, p->sql);
 }
 
 ptrdiff_t project_place(const struct column *file, int32_t id)
@@ -200,7 +169,7 @@ ptrdiff_t project_place(const struct column *file, int32_t id)
 status project_field(struct arena *arena, const struct column *field, const struct column *file,
                      struct str constants, struct diag *diag, struct buf *sql)
 {
-    struct projector p = {.arena = arena, .diag = diag, .sql = sql};
+    struct projector p = {.arena = arena, .diag = diag, .sql = sql, .constants = constants};
     ptrdiff_t place = project_place(file, field->id);
     if (place >= 0) {
         struct str value = arena_printf(arena, "c%td", place);
@@ -208,14 +177,7 @@ status project_field(struct arena *arena, const struct column *field, const stru
             return NO_MEMORY(diag);
         return write_value(&p, field, &file->children[place], value, 0);
     }
-    const struct json *value = NULL;
-    if (constants.size > 0) {
-        struct str key = arena_printf(arena, "%d", field->id);
-        const struct json *json;
-        TRY(json_parse_document(arena, constants, diag, &json));
-        value = json_get_str(json, key);
-    }
-    return write_missing(&p, field, value != NULL ? value : field->initial);
+    return write_missing(&p, field);
 }
 
 void project_names(const struct column *file, struct buf *sql)

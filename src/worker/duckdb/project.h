@@ -7,7 +7,7 @@
  * Their own names may differ only in case, or hide the library's columns `file_index` and
  * `file_row_number`.
  */
-#include "worker/duckdb/columns.h"
+#include "worker/duckdb/conversion.h"
 
 /* Writes the value of `field`, a top-level column of the table, for files with these columns.
  * `constants`: see struct engine_input. */
@@ -16,8 +16,6 @@ status project_field(struct arena *arena, const struct column *field, const stru
 /* Writes a value of the column that is given in Iceberg's JSON form. */
 status project_literal(struct arena *arena, const struct column *to, const struct json *value,
                        struct diag *diag, struct buf *sql);
-/* Writes the library's type of a column. */
-void project_type(struct buf *sql, const struct column *column);
 /* Writes c0,c1,… for the file's columns. */
 void project_names(const struct column *file, struct buf *sql);
 /* Writes 'id':1,'place':{…}: the table's field-ids for the columns of a new file. */

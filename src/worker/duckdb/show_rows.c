@@ -149,7 +149,7 @@ status engine_begin_comparison(struct engine *engine, struct str schema, struct 
         buf_printf(&sql, "CREATE TABLE rows%d", set);
         for (size_t i = 0; i < table.child_count; i++) {
             buf_printf(&sql, "%co%zu ", i == 0 ? '(' : ',', i);
-            project_type(&sql, &table.children[i]);
+            conversion_write_type(&sql, &table.children[i]);
         }
         buf_byte(&sql, ')');
         TRY(engine__execute(engine, &sql, diag));

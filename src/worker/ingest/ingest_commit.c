@@ -6,8 +6,9 @@
  *     again.
  * C2  Files are durable before the commit names them, and are removed only when it is certain that
  *     no commit does.
- * C3  New columns have ids from the schema that the rows began with. If somebody has changed the
- *     schema in another way meanwhile, the rows are read again.
+ * C3  Rows are checked against the schema that they began with, and new columns have their ids
+ *     from it. If somebody has changed the schema in another way meanwhile, the rows are read
+ *     again. Each commit requires the schema that it has seen.
  */
 #include "io/net/http/http_client.h"
 #include "io/net/parallel.h"
@@ -22,6 +23,7 @@ enum { ATTEMPTS_MAX = 200, PAUSE_MS_MAX = 50, SUMMARY_PARTITIONS_MAX = 64 };
 struct change {
     struct ingest_sink *sink;
     struct remote_table head;
+    int32_t schema_id; /* of the head, as it was loaded */
     struct str schema; /* to be added; empty: none */
     struct snapshot_base base;
     struct snapshot_made made;
@@ -111,18 +113,17 @@ static void forget_rows(struct ingest *ingest)
 
 /* --- the schema --- */
 
-/* Starts over after a conflicting schema change, since new column ids could clash (C3). */
+/* Starts over after another schema change, since the rows or new column ids may not fit (C3). */
 static status settle_schema(struct attempt *a, struct change *change)
 {
     const struct table *before = change->sink->table.metadata, *now = change->head.metadata;
-    const struct json *schema;
+    const struct json *schema = before->schema_json;
     if (change->sink->batch == NULL)
         return OK;
     if (!str_eq(before->uuid, now->uuid))
         return ingest__start_over(a->ingest, "a table was replaced by another one", a->diag);
-    if (change->sink->made.schema.size == 0)
-        return OK;
-    TRY(json_parse_document(a->arena, change->sink->made.schema, a->diag, &schema));
+    if (change->sink->made.schema.size > 0)
+        TRY(json_parse_document(a->arena, change->sink->made.schema, a->diag, &schema));
     if (json_equal(json_get(schema, "fields"), json_get(now->schema_json, "fields")))
         return OK;
     if (schema_id(before->schema) != schema_id(now->schema) ||
@@ -310,6 +311,7 @@ static status prepare(struct attempt *a, struct change *change)
     if (loaded.code == STATUS_NO_SUCH_TABLE)
         return ingest__start_over(ingest, "a table was dropped", a->diag);
     TRY(loaded);
+    change->schema_id = schema_id(change->head.metadata->schema);
     TRY(settle_schema(a, change));
     TRY(settle_identifiers(a, change));
     change->base = remote_snapshot_base(ingest->task->env, &change->head);
@@ -371,11 +373,10 @@ static status write_change(struct attempt *a, const struct change *change, struc
     jw_end(w);
     jw_put_array(w, "requirements");
     write_items(w, json_get(plain, "requirements"));
-    if (change->schema.size > 0) {
-        require(w, "assert-current-schema-id", "current-schema-id", schema_id(before->schema));
+    require(w, "assert-current-schema-id", "current-schema-id", change->schema_id);
+    if (change->schema.size > 0)
         require(w, "assert-last-assigned-field-id", "last-assigned-field-id",
                 before->last_column_id);
-    }
     jw_end(w);
     jw_put_array(w, "updates");
     if (change->schema.size > 0) {

@@ -266,7 +266,7 @@ static status learn_times(struct verify *verify, struct diag *diag)
     struct worker_task *task = verify->task;
     const struct remote_table *table = &verify->table;
     struct file_check *check = &verify->check;
-    struct str mapping = table_property(table->metadata, FOREIGN_NAME_MAPPING);
+    struct str mapping = table_property(table->metadata, NAME_MAPPING_PROPERTY);
     const struct table *history = table->metadata;
     if (table->metadata->snapshot_count == 0)
         return OK;
@@ -322,7 +322,7 @@ static status verify_all(struct verify *verify, struct diag *diag)
     /* Only a table with a name mapping has files that were not written for Iceberg. Older snapshots
      * keep such files after a rewrite. */
     verify->check.reads_footers =
-        verify->is_thorough && json_get(heads->properties, FOREIGN_NAME_MAPPING) != NULL;
+        verify->is_thorough && json_get(heads->properties, NAME_MAPPING_PROPERTY) != NULL;
     TRY(learn_times(verify, diag));
     if (heads->current != NULL)
         TRY(check_current(verify, diag));

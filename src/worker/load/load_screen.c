@@ -3,7 +3,7 @@
  * load_screen.c - refuses values that DuckDB's readers of JSON and Parquet would change. The checks
  * of the conversion see a value only after it has been read.
  */
-#include "table/parquet/cells.h"
+#include "table/foreign/calendar.h"
 #include "worker/decode/json_screen.h"
 #include "worker/load/load_internal.h"
 
@@ -94,13 +94,24 @@ static status screen_column(struct opened *opened, const struct parquet_file *fi
                             const struct parquet_node *node)
 {
     struct diag *diag = opened->run->diag;
-    bool is_cut = false;
+    bool is_cut = false, is_shifted = false;
 
     for (size_t i = 0; i < node->child_count; i++)
         TRY(screen_column(opened, file, &node->children[i]));
     if (node->kind != PARQUET_LEAF)
         return OK;
     const struct parquet_column *column = &file->columns[node->first_column];
+    TRY(foreign_has_shifted_dates(file, node, &opened->source, allocator_heap(), diag,
+                                  &is_shifted));
+    if (is_shifted) {
+        (void)FAIL(diag, ILLEGAL_ARGUMENT,
+                   "%.*s: the column %.*s has early dates in Spark's legacy calendar, which would "
+                   "be shifted",
+                   STR_ARG(str_cut(opened->name, 100)), STR_ARG(str_cut(column->path, 100)));
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "let Spark read the file, and write it again with datetimeRebaseModeInWrite "
+                    "and int96RebaseModeInWrite set to CORRECTED");
+    }
     if (column->physical == PARQUET_INT96)
         TRY(parquet_has_value(
             &(struct parquet_search){file, node, &opened->source, has_nanoseconds},

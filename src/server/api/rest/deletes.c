@@ -5,9 +5,12 @@
  *
  * DuckDB also puts its deletes into the table's current partition spec. Finding that takes all
  * data manifests, so other writers are spared the check.
+ *
+ * It also refuses a rewrite of a task's engine whose statistics show other rows than before.
  */
 #include "server/api/rest/call.h"
 #include "table/iceberg/delete_check.h"
+#include "table/rewrite/replace_check.h"
 
 enum { ARENA_BYTES_MAX = 512 << 20 };
 
@@ -92,6 +95,21 @@ static status check_deletes(struct own_files *files, const struct screened *adde
     return is_ok(result) ? OK : judge_unchecked(files, added, result, diag);
 }
 
+static status check_rewrite(struct own_files *files, const struct screened *added,
+                            struct arena *arena, struct diag *diag)
+{
+    struct str deletes = json_text(json_get(added->parent, "summary"), "total-delete-files");
+    const struct replace_check check = {&files->reader, added->child, added->schema, added->specs,
+                                        .has_deletes = !str_is(deletes, "0")};
+    status result = replace_check(&check, arena, diag);
+    if (status_class_of(result.code) != CLASS_INVALID)
+        return result;
+    return FAIL(&files->call->diag, ILLEGAL_ARGUMENT,
+                "The rewrite is refused, because %s. Nothing was committed. Leave the table to "
+                "tarn's own workers",
+                diag_message(diag, result.code));
+}
+
 status call__check_deletes(struct api_call *call, const struct catalog_warehouse *warehouse,
                            struct object_store *store, const struct screened *added,
                            struct diag *diag)
@@ -100,6 +118,8 @@ status call__check_deletes(struct api_call *call, const struct catalog_warehouse
     struct arena arena;
     arena_init(&arena, allocator_heap(), ARENA_BYTES_MAX);
     status result = check_deletes(&files, added, &arena, diag);
+    if (is_ok(result) && added->schema != NULL)
+        result = check_rewrite(&files, added, &arena, diag);
     arena_deinit(&arena);
     return result;
 }

@@ -599,6 +599,7 @@ void call__submit_write(struct api_call *call)
     call->verdict.is_wanted = call->delta.is_waiting = call->screen.is_waiting = false;
     call->screen.trusts_deletes = is_from(call, STR("tarn/"));
     call->screen.is_from_duckdb = is_from(call, STR("duckdb/"));
+    call->screen.is_for_task = call->task_fence.task != 0;
     call->request.screen = &call->screen;
     /* After the submission the core thread has the call, and may answer it before node_submit
      * returns. */

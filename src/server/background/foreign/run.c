@@ -11,7 +11,7 @@
 static bool is_property_of_log(struct str name)
 {
     return str_starts(name, STR("delta.")) || str_is(name, DELTA_FOLLOWED) ||
-           str_is(name, HUDI_FOLLOWED) || str_is(name, FOREIGN_NAME_MAPPING) ||
+           str_is(name, HUDI_FOLLOWED) || str_is(name, NAME_MAPPING_PROPERTY) ||
            str_is(name, FOREIGN_ADOPTED);
 }
 

@@ -176,10 +176,11 @@ status delta__check_edit(struct table_edit *edit)
     if (is_changed(delta, STR(DELTA_FOLLOWED)))
         return FAIL(diag, ILLEGAL_ARGUMENT, "Only tarn sets the property " DELTA_FOLLOWED);
     bool is_mapped = has_log && json_get(delta->before, DELTA_MAPPING) != NULL;
-    if ((delta->from > DELTA_CLOSED || is_mapped) && is_changed(delta, STR(FOREIGN_NAME_MAPPING)) &&
+    if ((delta->from > DELTA_CLOSED || is_mapped) &&
+        is_changed(delta, STR(NAME_MAPPING_PROPERTY)) &&
         edit->now.current_schema_id == edit->base.current_schema_id)
         return FAIL(diag, ILLEGAL_ARGUMENT,
-                    "The files of Delta's writers need the property " FOREIGN_NAME_MAPPING
+                    "The files of Delta's writers need the property " NAME_MAPPING_PROPERTY
                     " as it is");
     if (delta->from == DELTA_BY_PATH)
         return check_followed(edit);

@@ -16,7 +16,7 @@ static bool has_state(struct table_edit *edit)
 
 static status changes_properties(struct table_edit *edit, bool *out)
 {
-    static const char *const names[] = {HUDI_FOLLOWED, FOREIGN_NAME_MAPPING, DELTA_ENABLED,
+    static const char *const names[] = {HUDI_FOLLOWED, NAME_MAPPING_PROPERTY, DELTA_ENABLED,
                                         "gc.enabled", "write.metadata.path"};
     const struct json *before = NULL;
 

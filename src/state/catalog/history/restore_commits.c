@@ -64,7 +64,7 @@ static enum fate fate_of(const struct filling *self, struct str name)
         str_is(name, GC_UNTIL_ADOPTED) || str_is(name, FIELD_NAMES_PROPERTY) ||
         str_is(name, FIELD_NAMES_UNDONE) ||
         (str_is(name, "gc.enabled") && json_get(from->properties, GC_UNTIL_ADOPTED) != NULL) ||
-        (str_is(name, FOREIGN_NAME_MAPPING) && to->header.delta_mode != DELTA_OFF))
+        (str_is(name, NAME_MAPPING_PROPERTY) && to->header.delta_mode != DELTA_OFF))
         return IS_TARNS;
     bool stays = str_starts(name, STR("delta")) || str_starts(name, STR("data-expire.")) ||
                  table__property_is_folder(name) || table__property_is_reserved(name) ||

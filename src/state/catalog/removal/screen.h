@@ -16,7 +16,8 @@
  *
  * A table that has moved refuses the files of a writer that has not noticed the move.
  *
- * A snapshot that could bring deleted rows back stops here too (server/api/rest/deletes.c).
+ * A snapshot that could bring deleted rows back stops here too (server/api/rest/deletes.c). So
+ * does a rewrite that a task has left to Spark or Trino.
  */
 #include "state/catalog/catalog.h"
 
@@ -45,9 +46,10 @@ struct screened {
     /* The deletes of both snapshots are compared, unless the parent is NULL. */
     const struct json *parent, *child;
     bool checks_vectors, checks_specs;
-    int32_t spec_id;       /* the table's current partition spec */
-    struct str moved_from; /* as in the table's header */
-    bool takes_files;      /* the table has a name mapping */
+    const struct json *schema, *specs; /* the table's, for a rewrite's check; NULL: it has none */
+    int32_t spec_id;                   /* the table's current partition spec */
+    struct str moved_from;             /* as in the table's header */
+    bool takes_files;                  /* the table has a name mapping */
     struct screen_mark mark;
     /* Set by the caller. */
     bool has_passed;
@@ -62,6 +64,7 @@ struct catalog_screen {
     bool is_waiting;      /* the evaluation has stopped for those that have not passed */
     bool trusts_deletes;  /* the writer is tarn's own worker */
     bool is_from_duckdb;
+    bool is_for_task; /* the writer has sent a task's fence */
     unsigned looks;
 };
 

@@ -152,6 +152,11 @@ struct table_edit {
     struct table_items orders;
     bool has_last_schema, has_last_spec, has_last_order; /* the ids that -1 stands for */
     int32_t last_schema_id, last_spec_id, last_order_id;
+    /* What the writer calls a definition that has got another id here. */
+    struct table_renumbered {
+        const char *what; /* NULL: there is none */
+        int32_t id;
+    } other_schema, other_spec, other_order;
     bool bindings_changed; /* the current schema, default spec or default order */
     size_t definition_updates;
     uint64_t compared_bytes; /* of stored schemas that were compared with new ones */
@@ -224,6 +229,16 @@ status table__schema_find(struct table_edit *edit, int32_t id, const struct sche
  * ILLEGAL_ARGUMENT "Cannot <what> before ...".
  */
 status table__schema_to_bind(struct table_edit *edit, const char *what, const struct schema **out);
+/* table_meaning.c: call it after a definition was added. `sent` has its id in the member `key`. */
+void table__note_id(const struct table_edit *edit, const struct json *sent, const char *key,
+                    int32_t given, const char *what, struct table_renumbered *out);
+/* COMMIT_FAILED: the writer means its own definition by `id`, and the table has another one. */
+status table__check_id(const struct table_edit *edit, const struct table_renumbered *other,
+                       int32_t id);
+/* The same for a new snapshot, whose files may refer to any definition of the commit. */
+status table__check_snapshot_ids(struct table_edit *edit, const struct json *snapshot);
+/* Adds the names of new and renamed columns to the name mapping, if the table has one. */
+status table__follow_names(struct table_edit *edit);
 status table__spec_find(struct table_edit *edit, int32_t id, const struct spec **out);
 status table__order_find(struct table_edit *edit, int32_t id, const struct sort_order **out);
 status table__items_add(struct table_edit *edit, struct table_items *items, int32_t id,

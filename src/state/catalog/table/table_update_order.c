@@ -67,7 +67,9 @@ status table__update_add_order(struct table_edit *edit, const struct json *updat
     TRY(json_need_object(update, "sort-order", "add-sort-order", diag, &json));
     TRY(sort_parse(edit->context->arena, json, diag, &order));
     TRY(table__schema_to_bind(edit, "add a sort order", &schema));
-    return table__order_add(edit, order, schema);
+    TRY(table__order_add(edit, order, schema));
+    table__note_id(edit, json, "order-id", edit->last_order_id, "sort order", &edit->other_order);
+    return OK;
 }
 
 status table__update_set_default_order(struct table_edit *edit, const struct json *update)
@@ -75,6 +77,7 @@ status table__update_set_default_order(struct table_edit *edit, const struct jso
     struct diag *diag = edit->context->diag;
     int32_t id = 0;
     TRY(json_need_i32(update, "sort-order-id", "set-default-sort-order", diag, &id));
+    TRY(table__check_id(edit, &edit->other_order, id));
     if (id == -1) {
         if (!edit->has_last_order)
             return FAIL(diag, ILLEGAL_ARGUMENT,

@@ -2,12 +2,13 @@
 /*
  * table_update_schema.c - add-schema, set-current-schema, remove-schemas.
  *
- * The schema id and the last-column-id that a client sends are ignored. A schema that equals a
- * stored one gets its id, any other gets the next id. last-column-id is the highest id that was
+ * A schema that equals a stored one gets its id, any other gets the next id, whatever id the client
+ * sends (see table_meaning.c). last-column-id is the highest id that was
  * ever used, and never falls.
  */
 #include "state/catalog/table/lineage.h"
 #include "state/catalog/table/table.h"
+#include "table/iceberg/defaults.h"
 #include "table/schema/field_names.h"
 
 /* Bytes of stored schemas that a commit may have searched before it adds one more. At worst all are
@@ -123,13 +124,14 @@ static status store_schema(struct table_edit *edit, const struct schema *schema,
 
 status table__schema_add(struct table_edit *edit, const struct schema *schema)
 {
+    TRY(schema_validate(schema, edit->now.format_version, edit->context->diag));
+    TRY(defaults_normalize(edit->context->arena, edit->context->diag, &schema));
     int32_t highest = schema_highest_field_id(schema);
     /* A schema with a new column equals none of the earlier ones. */
     bool is_new = highest > edit->now.last_column_id;
     struct schema_search search = {.wanted =
                                        is_new || edit->context->renews_schemas ? NULL : schema,
                                    .next_id = edit->now.current_schema_id};
-    TRY(schema_validate(schema, edit->now.format_version, edit->context->diag));
     struct buf text;
     table__buf(edit, &text);
     if (!is_new)
@@ -154,7 +156,9 @@ status table__update_add_schema(struct table_edit *edit, const struct json *upda
     struct schema *schema = NULL;
     TRY(json_need_object(update, "schema", "add-schema", edit->context->diag, &json));
     TRY(schema_parse(edit->context->arena, json, edit->context->diag, &schema));
-    return table__schema_add(edit, schema);
+    TRY(table__schema_add(edit, schema));
+    table__note_id(edit, json, "schema-id", edit->last_schema_id, "schema", &edit->other_schema);
+    return OK;
 }
 
 status table__update_set_current_schema(struct table_edit *edit, const struct json *update)
@@ -162,6 +166,7 @@ status table__update_set_current_schema(struct table_edit *edit, const struct js
     struct diag *diag = edit->context->diag;
     int32_t id = 0;
     TRY(json_need_i32(update, "schema-id", "set-current-schema", diag, &id));
+    TRY(table__check_id(edit, &edit->other_schema, id));
     if (id == -1) {
         if (!edit->has_last_schema)
             return FAIL(diag, ILLEGAL_ARGUMENT,

@@ -272,14 +272,23 @@ static status may_take_files(struct table_edit *edit, const struct json *snapsho
     return table__property_may_exist(edit, "schema.name-mapping.default", out);
 }
 
+static status read_parent(struct table_edit *edit, int64_t parent, struct screened *added)
+{
+    struct table_snapshot_index index;
+    struct str text;
+    bool found = false;
+    TRY(table__index_get(edit, parent, &index, &found));
+    if (found)
+        TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &text, &found));
+    return found ? table__fragment(edit->context, text, &added->parent) : OK;
+}
+
 /* added->parent stays NULL if the deletes of the snapshot need no check. Delta's RESTORE
  * drops vectors on purpose. */
 static status choose_delete_checks(struct table_edit *edit, int64_t parent, struct screened *added)
 {
     const struct catalog_screen *screen = edit->context->screen;
     struct table_properties *properties;
-    struct table_snapshot_index index;
-    bool found = false;
     if (screen == NULL || (edit->now.format_version < 3 && !screen->is_from_duckdb) ||
         screen->trusts_deletes || edit->delta != NULL || table__is_followed(&edit->now))
         return OK;
@@ -297,10 +306,33 @@ static status choose_delete_checks(struct table_edit *edit, int64_t parent, stru
     TRY(table__properties(edit, &properties));
     if (table__property_get(edit, SCREEN_REVIVE_PROPERTY, &text) && property_is_true(text))
         return OK;
-    TRY(table__index_get(edit, parent, &index, &found));
+    return read_parent(edit, parent, added);
+}
+
+/* tarn's own worker has checked its rewrite by the footers. */
+static status choose_rewrite_check(struct table_edit *edit, int64_t parent, struct screened *added)
+{
+    const struct catalog_screen *screen = edit->context->screen;
+    struct table_items *specs;
+    struct buf text;
+    struct str row;
+    bool found = false;
+    if (screen == NULL || !screen->is_for_task || screen->trusts_deletes ||
+        !str_is(json_text(json_get(added->child, "summary"), "operation"), "replace"))
+        return OK;
+    struct key key = table__key_i32(edit, PART_SCHEMA, edit->now.current_schema_id);
+    TRY(table__get(edit, &key, &row, &found));
     if (found)
-        TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &text, &found));
-    return found ? table__fragment(edit->context, text, &added->parent) : OK;
+        TRY(json_parse_document(edit->context->arena, row, edit->context->diag, &added->schema));
+    TRY(table__specs(edit, &specs));
+    table__buf(edit, &text);
+    for (size_t i = 0; i < specs->count; i++) {
+        buf_byte(&text, i == 0 ? '[' : ',');
+        spec_write(specs->items[i].value, specs->items[i].id, &text);
+    }
+    buf_byte(&text, ']');
+    TRY(json_parse_buf(&text, edit->context->diag, &added->specs));
+    return read_parent(edit, parent, added);
 }
 
 static status store_snapshot(struct table_edit *edit, const struct snapshot_fields *snapshot,
@@ -340,6 +372,7 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     TRY(table__index_get(edit, snapshot.id, &index, &exists));
     if (exists)
         return fail_exists(edit, snapshot.id, index.ordinal, &text);
+    TRY(table__check_snapshot_ids(edit, json));
     TRY(check_time(edit, &snapshot));
     TRY(check_sequence(edit, &snapshot));
     TRY(check_row_ids(edit, &snapshot));
@@ -356,6 +389,7 @@ status table__update_add_snapshot(struct table_edit *edit, const struct json *up
     (void)json_as_str(json_get(json, "manifest-list"), &added.location);
     TRY(may_take_files(edit, json, &added.takes_files));
     TRY(choose_delete_checks(edit, snapshot.parent, &added));
+    TRY(choose_rewrite_check(edit, snapshot.parent, &added));
     TRY(screen__note(edit->context, edit->place->warehouse.id, added));
     return store_snapshot(edit, &snapshot, &text);
 }

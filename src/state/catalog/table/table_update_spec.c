@@ -101,7 +101,9 @@ status table__update_add_spec(struct table_edit *edit, const struct json *update
     TRY(json_need_object(update, "spec", "add-spec", edit->context->diag, &json));
     TRY(spec_parse(edit->context->arena, json, edit->context->diag, &spec));
     TRY(table__schema_to_bind(edit, "add a partition spec", &schema));
-    return table__spec_add(edit, spec, schema);
+    TRY(table__spec_add(edit, spec, schema));
+    table__note_id(edit, json, "spec-id", edit->last_spec_id, "partition spec", &edit->other_spec);
+    return OK;
 }
 
 status table__update_set_default_spec(struct table_edit *edit, const struct json *update)
@@ -109,6 +111,7 @@ status table__update_set_default_spec(struct table_edit *edit, const struct json
     struct diag *diag = edit->context->diag;
     int32_t id = 0;
     TRY(json_need_i32(update, "spec-id", "set-default-spec", diag, &id));
+    TRY(table__check_id(edit, &edit->other_spec, id));
     if (id == -1) {
         if (!edit->has_last_spec)
             return FAIL(diag, ILLEGAL_ARGUMENT,

@@ -290,7 +290,7 @@ static status write_updates(struct delta_job *job, const struct delta_state *bef
         job->state.metadata != before->metadata) {
         const struct foreign_hidden hidden = delta_hidden_columns(configuration);
         foreign_write_mapping(&job->columns, &hidden, &mapping);
-        foreign_update_property(FOREIGN_NAME_MAPPING, buf_view(&mapping), &updates);
+        foreign_update_property(NAME_MAPPING_PROPERTY, buf_view(&mapping), &updates);
     }
     *out = buf_view(&updates);
     TRY(buf_finish(&mapping, "a name mapping", job->diag));

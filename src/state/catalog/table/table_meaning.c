@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * table_meaning.c - keeps the meaning of a table's files when its definitions change.
+ *
+ * M1  A writer chooses the id of a new schema, spec or order itself, and puts it into its
+ *     manifests. If another commit has taken that id, the catalog gives another one. A commit that
+ *     goes on to use the writer's id is then refused as a conflict.
+ * M2  Files without field ids are read by the name mapping. Only some writers maintain it, so the
+ *     catalog does.
+ */
+#include "state/catalog/table/table.h"
+#include "table/delta/properties.h"
+#include "table/schema/name_mapping.h"
+
+/* --- ids (M1) --- */
+
+void table__note_id(const struct table_edit *edit, const struct json *sent, const char *key,
+                    int32_t given, const char *what, struct table_renumbered *out)
+{
+    int32_t id = given;
+    (void)json_as_i32(json_get(sent, key), &id);
+    if (!edit->creating && id != given && id >= 0)
+        *out = (struct table_renumbered){what, id};
+}
+
+status table__check_id(const struct table_edit *edit, const struct table_renumbered *other,
+                       int32_t id)
+{
+    if (other->what == NULL || other->id != id)
+        return OK;
+    return FAIL(
+        edit->context->diag, COMMIT_FAILED,
+        "Cannot commit: the table's %ss have changed, so the id %d does not mean the new %s "
+        "of this commit. Load the table again, and repeat the write",
+        other->what, id, other->what);
+}
+
+status table__check_snapshot_ids(struct table_edit *edit, const struct json *snapshot)
+{
+    const struct schema *taken = NULL;
+    int32_t id = -1;
+    TRY(table__check_id(edit, &edit->other_spec, edit->other_spec.id));
+    TRY(table__check_id(edit, &edit->other_order, edit->other_order.id));
+    /* Manifests have a copy of their schema. So only a snapshot could get the wrong one. */
+    if (edit->other_schema.what != NULL && json_as_i32(json_get(snapshot, "schema-id"), &id))
+        TRY(table__schema_find(edit, id, &taken));
+    return taken == NULL ? OK : table__check_id(edit, &edit->other_schema, id);
+}
+
+/* --- names (M2) --- */
+
+/* The mapping of a table with another format's log is written with that log. A replica gets that
+ * of its source, and a client of the Metastore's API writes the metadata file itself. */
+static bool keeps_own_mapping(const struct table_edit *edit)
+{
+    struct str mode;
+    bool has_own = edit->base.delta_mode > DELTA_CLOSED ||
+                   (edit->delta != NULL && table__property_get(edit, DELTA_MAPPING, &mode));
+    return !has_own && !table__is_followed(&edit->now) && !edit->context->is_replica &&
+           edit->context->hive == NULL;
+}
+
+status table__follow_names(struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+    const struct schema *before = NULL, *now = NULL;
+    struct table_properties *properties;
+    struct name_mapping mapping;
+    bool is_changed = false;
+    struct str stored;
+    struct buf text;
+    if (edit->now.current_schema_id == edit->base.current_schema_id || edit->creating)
+        return OK;
+    TRY(table__properties(edit, &properties));
+    if (!table__property_get(edit, NAME_MAPPING_PROPERTY, &stored) || !keeps_own_mapping(edit))
+        return OK;
+    /* No reader can use a mapping that is no JSON, and it must not make the table unchangeable. */
+    status parsed = name_mapping_parse(context->arena, stored, NULL, &mapping);
+    if (!is_ok(parsed))
+        return parsed.code == STATUS_NOMEM ? NO_MEMORY(context->diag) : OK;
+    TRY(table__schema_find(edit, edit->base.current_schema_id, &before));
+    TRY(table__schema_find(edit, edit->now.current_schema_id, &now));
+    TRY(name_mapping_follow(&mapping, before, now, edit->now.last_column_id, context->arena,
+                            context->diag, &is_changed));
+    if (!is_changed)
+        return OK;
+    table__buf(edit, &text);
+    name_mapping_write(&mapping, &text);
+    TRY(buf_finish(&text, "the name mapping", context->diag));
+    return table__property_set(edit, STR(NAME_MAPPING_PROPERTY), buf_view(&text));
+}
