@@ -242,6 +242,12 @@ class _DeleteManifestWriter(ManifestWriterV2):
     def content(self):
         return ManifestContent.DELETES
 
+    def _with_partition(self, format_version):
+        """PyIceberg would write the ids of keys as longs, which Java cannot read."""
+        schema = super()._with_partition(format_version).model_dump_json()
+        return Schema.model_validate_json(schema.replace(
+            '"element-id":136,"element":"long"', '"element-id":136,"element":"int"'))
+
     @property
     def _meta(self):
         return {**super()._meta, "content": "deletes"}
