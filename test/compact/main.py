@@ -17,6 +17,7 @@ import zlib
 
 import duckdb
 from compactions import Compactions  # isort: skip (it puts test/support on the path)
+import disputes
 import endings
 import files
 import others
@@ -652,6 +653,10 @@ CASES = {"random_tables": case_random_tables, "page_index": case_page_index,
          "refused_in_turn": others.case_refused_in_turn,
          "plain_paths": others.case_plain_paths, "idle_deletes": others.case_idle_deletes,
          "repeated_types": others.case_repeated_types,
+         "disputes": disputes.case_disputes, "alike": disputes.case_alike,
+         "disputed_among_others": disputes.case_disputed_among_others,
+         "default_of_a_dropped_key": disputes.case_default_of_a_dropped_key,
+         "rewrite_of_an_engine": disputes.case_rewrite_of_an_engine,
          "changed_partitions": unasked.case_changed_partitions,
          "unread_deletes": unasked.case_unread_deletes, "budget": unasked.case_budget,
          "killed_at_the_end": endings.case_killed_at_the_end,
@@ -662,8 +667,10 @@ CASES = {"random_tables": case_random_tables, "page_index": case_page_index,
          "storm": case_storm}
 
 
-# These need local paths, or a table with the files of another, which access control forbids.
-IN_A_FOLDER = (others.case_denied_outputs, others.case_plain_paths, case_refused)
+# These need local paths, the files of another table or a worker's fence, which access control
+# forbids.
+IN_A_FOLDER = (others.case_denied_outputs, others.case_plain_paths, case_refused,
+               disputes.case_rewrite_of_an_engine)
 CASE_LIMIT_S = 600  # many times what a case needs
 
 

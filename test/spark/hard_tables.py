@@ -84,12 +84,12 @@ def storage(kind):
 
 
 class HardTable:
-    """`is_disputed` tells whether some file is one that tarn must leave alone."""
+    """`disputes` has those of DISPUTES that some file has."""
 
     def __init__(self, lake, seed):
         self.lake, self.name, self.dice = lake, f"hard{seed}", random.Random(seed)
         self.version, self.last_id, self.next_row = seed % 3 + 1, 0, 0
-        self.is_disputed = self.has_deleted_keys = False
+        self.disputes, self.has_deleted_keys = set(), False
         fields = [self.field("id", "long"), self.field("part", "string"),
                   self.field("ts", "timestamp"),
                   *(self.field(f"c{i}", self.kind()) for i in range(self.dice.randint(2, 6)))]
@@ -163,7 +163,7 @@ class HardTable:
             spec_id=self.table.spec().spec_id, **more)
 
     def made_odd(self, rows, dispute):
-        self.is_disputed |= dispute is not None
+        self.disputes |= {dispute} - {None}
         if dispute == "capitals":
             return rows.rename_columns([*rows.column_names[:-1], rows.column_names[-1].upper()])
         if dispute == "extra":

@@ -88,9 +88,11 @@ def check_table(lake, spark, seed, counts):
         options["output-spec-id"] = made.table.spec().spec_id
     errors = {}
     before = read(lake, spark, made, errors)
+    if "rewrite-all" in options and made.disputes & {"ms", "ns"}:
+        before.pop("Spark", None)  # The option asks to correct the times that Spark misreads.
     done = lake.compact(made.name, **options)
     after = read(lake, spark, made, errors) if done["commits"] else before
-    assert made.is_disputed or "disputed" not in done, f"a false alarm: {done['disputed']}"
+    assert made.disputes or "disputed" not in done, f"a false alarm: {done['disputed']}"
     for reader, (rows, found) in before.items():
         assert reader in after, f"{reader} cannot read the table any more: {errors[reader]}"
         assert after[reader][0] == rows, f"{reader}: {set(rows) ^ set(after[reader][0])}"[:3000]

@@ -3,15 +3,21 @@
 
 import datetime
 import json
+import sys
 from typing import Any
 
 import files
 import pyarrow
 import pyarrow.parquet
+import runner
 from harness import expect
 from pyiceberg.types import StringType
 from waiting import until
 from streams import ids, lake, numbered
+
+sys.path.append(str(runner.ROOT / "test/openapi"))
+
+import proxy  # noqa: E402
 
 NOON = datetime.datetime(2026, 1, 31, 12, tzinfo=datetime.timezone.utc)
 
@@ -56,6 +62,30 @@ def test_the_schema_grows_in_the_commit_that_needs_it(group: Any) -> None:
         rows = here.rows("t", "id")
         expect(rows[2:] == [{"id": 2, "place": None}, {"id": 1 << 40, "place": {"town": "Oslo"}}],
                rows)
+
+
+def test_rows_are_checked_against_the_schema_of_their_commit(group: Any) -> None:
+    with lake(group, workers=0) as here:
+        topic = here.topic()
+        table = here.catalog.create_table("db.t", pyarrow.schema([("id", pyarrow.int64()),
+                                                                  ("town", pyarrow.string())]))
+        here.broker.produce(topic, [*numbered(0, 1, town="Oslo"), *numbered(1, 2)])
+        is_changed = []
+
+        class Changer(proxy.Proxy):
+            def between(self, asked: Any, ask: Any) -> Any:
+                if b"add-snapshot" in asked.request_body and not is_changed:
+                    is_changed.append(True)
+                    with table.update_schema(allow_incompatible_changes=True) as change:
+                        change.update_column("town", required=True)
+                return super().between(asked, ask)
+        changer = Changer(here.uri)
+        here.worker(uri=changer.uri)
+        here.pipeline("t", topic)
+        here.committed("t", 2)
+        changer.stop()
+        expect(is_changed and not here.table("t").schema().find_field("town").required,
+               "a required column has a null")
 
 
 def test_tasks_that_find_different_columns_agree(group: Any) -> None:

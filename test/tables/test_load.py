@@ -253,3 +253,21 @@ def test_a_followed_table_gets_no_file():
     before = files.below(lake.folder("followed"))
     lake.tarn("table", "load", "ns.followed", saved(rows(2)), code=1)
     assert files.below(lake.folder("followed")) == before
+
+
+def test_real_numbers_become_the_decimals_that_they_print_as():
+    money = pa.decimal128(38, 10)
+    shared().create("money", {}, pa.schema([("v", money), ("all", pa.list_(money))]))
+    assert load(pa.table({"v": pa.array([0.1], pa.float32()), "all": [[1234567.89, 1e22]]}),
+                into="money") == [{"v": Decimal("0.1"),
+                                   "all": [Decimal("1234567.89"), Decimal("1e22")]}]
+    with refused("would change"):
+        load(pa.table({"v": [1e-11]}), into="money")
+
+
+def test_early_dates_of_the_legacy_calendar_are_refused():
+    footer = {"org.apache.spark.version": "2.4.8"}
+    assert load(pa.table({"v": [datetime.date(1600, 1, 1)]}, metadata=footer))
+    for value in datetime.date(1, 1, 1), [moment(1899, 1, 1)]:
+        with refused("legacy calendar"):
+            load(pa.table({"v": [value]}, metadata=footer))

@@ -19,7 +19,8 @@ struct file_rules {
     const struct table *table;
     struct name_mapping mapping;
     const struct json *discarded, *converted;
-    bool cannot_convert;     /* the rewriter reads like Spark, whatever the owner has settled */
+    bool converts_times; /* of any column, since the user has asked for a rewrite of all files */
+    bool cannot_convert; /* the rewriter reads like Spark, whatever the owner has settled */
     bool has_physical_names; /* by Delta's column mapping */
 };
 /* The result lives in the arena, and borrows the table. INVALID, NOMEM. */

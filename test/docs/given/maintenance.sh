@@ -55,6 +55,29 @@ table.overwrite(clicks[:300000])
 PYTHON
 }
 
+# shop.users has the column username. Its six files have no field ids, and call it userName.
+given_capitals() {
+    given_node && python - <<'PYTHON'
+import os
+import pyarrow as pa
+import pyarrow.parquet as pq
+from pyiceberg.catalog import load_catalog
+
+catalog = load_catalog("tarn", type="rest", uri="http://127.0.0.1:8181")
+catalog.create_namespace("shop")
+table = catalog.create_table("shop.users", pa.schema([("username", pa.string())]),
+                             properties={"maintenance.enabled": "false"})
+folder = table.location().removeprefix("file://") + "/data"
+os.makedirs(folder)
+paths = [f"{folder}/{number}.parquet" for number in range(6)]
+for path in paths:
+    pq.write_table(pa.table({"username": ["ada"]}), path)
+table.add_files([f"file://{path}" for path in paths])
+for path in paths:  # PyIceberg adds only files with the table's spelling
+    pq.write_table(pa.table({"userName": ["ada"]}), path)
+PYTHON
+}
+
 # TABLE: a file that a failed writer left in the table's folder five days ago.
 given_orphan() {
     local folder
