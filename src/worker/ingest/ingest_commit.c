@@ -117,11 +117,11 @@ static void forget_rows(struct ingest *ingest)
 static status settle_schema(struct attempt *a, struct change *change)
 {
     const struct table *before = change->sink->table.metadata, *now = change->head.metadata;
-    const struct json *schema = before->schema_json;
     if (change->sink->batch == NULL)
         return OK;
     if (!str_eq(before->uuid, now->uuid))
         return ingest__start_over(a->ingest, "a table was replaced by another one", a->diag);
+    const struct json *schema = before->schema_json;
     if (change->sink->made.schema.size > 0)
         TRY(json_parse_document(a->arena, change->sink->made.schema, a->diag, &schema));
     if (json_equal(json_get(schema, "fields"), json_get(now->schema_json, "fields")))
