@@ -143,7 +143,7 @@ def case_refused_files(lake, _options):
         damage(f"{folder}/3.parquet")
 
     check("twice", twice, "more than once")
-    check("damaged", damaged, "DuckDB")
+    check("damaged", damaged, "Parquet")
     check("missing", lambda _, folder: files.remove(f"{folder}/3.parquet"), "3.parquet")
     worker.terminate()
 

@@ -15,4 +15,4 @@ import runner  # noqa: E402
 
 if __name__ == "__main__":
     sys.exit(runner.main(runner.discover(HERE), runner.parser(__doc__).parse_args(),
-                         limit_s=900))
+                         limit_s=900 + 10 * int(os.environ.get("TABLES", "0"))))

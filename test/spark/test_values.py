@@ -113,6 +113,8 @@ def test_random_tables_read_the_same_after_each_kind_of_rewrite():
         except AssertionError as failure:
             failed.append(seed)
             print(f"SEED={seed}: {failure}", flush=True)
+        if (seed - first) % 50 == 49:
+            print(f"{seed - first + 1} of {count} tables", flush=True)
     assert not failed, failed
     assert all(counts[each] >= count // 3 for each in ("Spark", "DuckDB", "PyIceberg")), counts
     return f"{count} tables: {dict(counts)}"
@@ -130,13 +132,13 @@ def test_java_reads_the_defaults_and_partitions_of_each_type():
     fields = [{"id": number, "name": f"c{number}", "type": kind, "required": False,
                "initial-default": value, "write-default": value}
               for number, (kind, value) in enumerate(given.items(), 1)]
-    made = lake.call("POST", tables, {"name": "defaults", "properties": {"format-version": "3"},
+    made = lake.call("POST", tables, {"name": "all_defaults", "properties": {"format-version": "3"},
                                       "schema": {"type": "struct", "fields": fields}})
     schema = iceberg.SchemaParser.fromJson(json.dumps(made["metadata"]["schemas"][0]))
     assert schema.findField("c3").initialDefault() == 5
     assert schema.findField("c7").initialDefault() == 1767254400 * 10**6
     with refused("no date value"):
-        lake.call("POST", tables, {"name": "bad", "properties": {"format-version": "3"}, "schema": {
+        lake.call("POST", tables, {"name": "no_date", "properties": {"format-version": "3"}, "schema": {
             "type": "struct", "fields": [fields[4] | {"initial-default": "yesterday"}]}})
 
     for seed, kind in enumerate(VALUES, 90001):

@@ -257,12 +257,12 @@ def test_a_followed_table_gets_no_file():
 
 def test_real_numbers_become_the_decimals_that_they_print_as():
     money = pa.decimal128(38, 10)
-    shared().create("money", {}, pa.schema([("v", money), ("all", pa.list_(money))]))
+    shared().create("printed", {}, pa.schema([("v", money), ("all", pa.list_(money))]))
     assert load(pa.table({"v": pa.array([0.1], pa.float32()), "all": [[1234567.89, 1e22]]}),
-                into="money") == [{"v": Decimal("0.1"),
-                                   "all": [Decimal("1234567.89"), Decimal("1e22")]}]
+                into="printed") == [{"v": Decimal("0.1"),
+                                     "all": [Decimal("1234567.89"), Decimal("1e22")]}]
     with refused("would change"):
-        load(pa.table({"v": [1e-11]}), into="money")
+        load(pa.table({"v": [1e-11]}), into="printed")
 
 
 def test_early_dates_of_the_legacy_calendar_are_refused():

@@ -55,11 +55,11 @@ def test_files_do_not_get_the_definition_of_another_commit():
 
 def test_the_name_mapping_follows_the_schema():
     lake = shared()
-    lake.create("mapped", {MAPPING: json.dumps([{"field-id": 1, "names": ["a"]}])},
+    lake.create("names_follow", {MAPPING: json.dumps([{"field-id": 1, "names": ["a"]}])},
                 pa.schema([("a", pa.int64()), ("left_out", pa.int64())]))
 
     def names_after(*fields):
-        made = lake.commit("mapped", *schema(field(2, "left_out"), *fields))
+        made = lake.commit("names_follow", *schema(field(2, "left_out"), *fields))
         return json.loads(made["metadata"]["properties"][MAPPING])
     tags = field(3, "tags", {"type": "list", "element-id": 4, "element-required": False,
                              "element": {"type": "struct", "fields": [field(5, "n")]}})

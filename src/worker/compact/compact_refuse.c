@@ -135,7 +135,8 @@ static bool is_about_files(status result)
 {
     return result.code == STATUS_UNSUPPORTED || result.code == STATUS_INVALID ||
            result.code == STATUS_NOT_FOUND || result.code == STATUS_DENIED ||
-           result.code == STATUS_INTERNAL || result.code == STATUS_DISPUTED;
+           result.code == STATUS_INTERNAL || result.code == STATUS_DISPUTED ||
+           result.code == STATUS_TOO_LARGE;
 }
 
 /* An internal error may leave the library's database unusable. */
@@ -197,7 +198,8 @@ static status try_file(struct trial *trial, size_t index, struct diag *diag)
     if (result.code == STATUS_INTERNAL)
         forget_engine(trial->job);
     trial->failed++;
-    trial->why[index].is_disputed = result.code == STATUS_DISPUTED;
+    trial->why[index].is_disputed =
+        result.code == STATUS_DISPUTED || result.code == STATUS_TOO_LARGE;
     return TEXT_COPY(trial->arena, trial->why[index].why, str_from(text), diag);
 }
 

@@ -372,7 +372,7 @@ static void test_a_schema_grows_by_values(void **state)
     has(swapped(w, w->made.schema, '"', '\''), "'schema-id':8");
     assert_int_equal(w->made.last_column_id, 30);
     assert_int_equal(w->made.file_count, 1);
-    assert_string_equal(bound(w, 21, lake_type_simple(SCHEMA_DOUBLE), false), "1");
+    assert_string_equal(bound(w, 21, lake_type_simple(SCHEMA_DOUBLE), false), "1.0");
     assert_string_equal(bound(w, 30, lake_type_simple(SCHEMA_DECIMAL), false), "'-1'");
 }
 
