@@ -33,7 +33,8 @@ DISPUTES = {
     "mixed": (pa.string(), pa.table([["x"], [1]], schema=pa.schema([
         pa.field("v", pa.string(), metadata={"PARQUET:field_id": "1"}), ("w", pa.int64())])),
               "--discard", "x"),
-    "nanos": (pa.timestamp("us"), pa.table({"v": pa.array([86400 * 10**9 - 1], pa.timestamp("ns"))}),
+    "nanos": (pa.timestamp("us"),
+              pa.table({"v": pa.array([86400 * 10**9 - 1], pa.timestamp("ns"))}),
               "--convert", NIGHT),
     "zoned": (pa.timestamp("us", "UTC"),
               pa.table({"v": pa.array([86400 * 10**9 - 1], pa.timestamp("ns", "UTC"))}),
@@ -113,7 +114,7 @@ def case_disputed_among_others(lake, _options):
     done = lake.compact("t", **DECODE)
     assert (done["rewritten-data-files"], done["added-data-files"]) == (2, 1), done
     why = " ".join(each["why"] for each in done["refused"])
-    assert "outside the file's partition" in why and "its manifest says 2" in why, why
+    assert "not belong to the file's partition" in why and "its manifest says 2" in why, why
 
 
 def case_alike(lake, _options):
@@ -187,7 +188,7 @@ def case_rewrite_of_an_engine(lake, _options):
                        ("another smallest value", rows.set_column(1, "word", [["A", "b", "c"]]))):
         with refused(words):
             rewrite(new)
-    with refused("outside the file's partition"):
+    with refused("not belong to the file's partition"):
         rewrite(rows, partition=2)
     rewrite(rows.take([2, 1, 0]))
     assert values(lake, "t") == [None, 2, 1]

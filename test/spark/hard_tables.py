@@ -146,7 +146,7 @@ class HardTable:
 
     def partition(self, row):
         schema = self.table.schema()
-        sources = ((field, schema.find_field(field.source_id)) for field in self.table.spec().fields)
+        sources = ((each, schema.find_field(each.source_id)) for each in self.table.spec().fields)
         return tuple(field.transform.transform(source.field_type)(row[source.name])
                      for field, source in sources)
 

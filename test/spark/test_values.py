@@ -14,6 +14,7 @@ from hard_tables import DEFAULTS, VALUES, HardTable, changed, storage
 from lake import refused
 from session import Spark
 
+VERSION_3 = {"properties": {"format-version": "3"}}
 ALL = {"rewrite-all": True}
 DECODE = ALL | {"min-row-group-size-bytes": 1 << 40}
 REWRITES = ({"min-input-files": 2}, DECODE, ALL | {"min-row-group-size-bytes": 0},
@@ -55,7 +56,8 @@ def by_sql(run, name, columns, filters):
 def by_pyiceberg(table, filters):
     """It takes long for each filter, so it gets only some."""
     return as_texts(table.scan().to_arrow()), sorted(
-        repr((number, each)) for number, text in enumerate(filters) if number in (1, len(filters) - 1)
+        repr((number, each)) for number, text in enumerate(filters)
+        if number in (1, len(filters) - 1)
         for each in table.scan(text, ("id",)).to_arrow()["id"].to_pylist())
 
 
@@ -132,13 +134,13 @@ def test_java_reads_the_defaults_and_partitions_of_each_type():
     fields = [{"id": number, "name": f"c{number}", "type": kind, "required": False,
                "initial-default": value, "write-default": value}
               for number, (kind, value) in enumerate(given.items(), 1)]
-    made = lake.call("POST", tables, {"name": "all_defaults", "properties": {"format-version": "3"},
+    made = lake.call("POST", tables, {"name": "all_defaults", **VERSION_3,
                                       "schema": {"type": "struct", "fields": fields}})
     schema = iceberg.SchemaParser.fromJson(json.dumps(made["metadata"]["schemas"][0]))
     assert schema.findField("c3").initialDefault() == 5
     assert schema.findField("c7").initialDefault() == 1767254400 * 10**6
     with refused("no date value"):
-        lake.call("POST", tables, {"name": "no_date", "properties": {"format-version": "3"}, "schema": {
+        lake.call("POST", tables, {"name": "no_date", **VERSION_3, "schema": {
             "type": "struct", "fields": [fields[4] | {"initial-default": "yesterday"}]}})
 
     for seed, kind in enumerate(VALUES, 90001):

@@ -70,7 +70,7 @@ def test_rows_are_checked_against_the_schema_of_their_commit(group: Any) -> None
         table = here.catalog.create_table("db.t", pyarrow.schema([("id", pyarrow.int64()),
                                                                   ("town", pyarrow.string())]))
         here.broker.produce(topic, [*numbered(0, 1, town="Oslo"), *numbered(1, 2)])
-        is_changed = []
+        is_changed: list[bool] = []
 
         class Changer(proxy.Proxy):
             def between(self, asked: Any, ask: Any) -> Any:

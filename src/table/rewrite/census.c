@@ -168,7 +168,8 @@ status census_check_partition(const struct census *census, const struct scan_spe
             part->transform.kind == LAKE_OTHER ||
             fits_part(census, part, column_of(census, field), &values[i]))
             continue;
-        return FAIL(diag, DISPUTED, "values of the column %.*s lie outside the file's partition",
+        return FAIL(diag, DISPUTED,
+                    "values of the column %.*s do not belong to the file's partition",
                     STR_ARG(str_cut(field->full_name, NAME_BYTES)));
     }
     return OK;
