@@ -96,7 +96,7 @@ def case_disputes(lake, _options):
         _, _, flag, value = DISPUTES[name]
         (command,) = (each for each in re.findall("`tarn (.*?)`", text) if flag in each)
         lake.tarn(*shlex.split(command))
-        done = lake.compact(name, **DECODE)
+        done = lake.json("table", "compact", f"ns.{name}", "-p", "min-input-files=2")
         assert done["added-data-files"] == 1 and values(lake, name) == [value] * 2, (name, done)
     until(lambda: not evidence(lake), "the conditions end")
 
@@ -117,6 +117,29 @@ def case_disputed_among_others(lake, _options):
     assert "not belong to the file's partition" in why and "its manifest says 2" in why, why
 
 
+def case_reused_name(lake, _options):
+    """A column keeps its values when another one takes its name, and the owner says what the files
+    mean."""
+    lake.world.worker()
+    place = pa.table({"v": [{"zip": 7}]})
+    table = mapped(lake, "t", place.schema)
+    add(table, place)
+    add(table, place)
+    with table.update_schema() as change:
+        change.rename_column("v", "old")
+    with table.update_schema() as change:
+        change.add_column("v", StringType())
+    rows = [{"old": {"zip": 7}, "v": None}] * 2
+    assert lake.sql("FROM lake.ns.t").to_pylist() == rows
+    assert "settle ns.t v --convert" in lake.compact("t", **DECODE)["disputed"]["why"]
+    mapped(lake, "u", [("a", pa.int64()), ("b", pa.int64())])
+    with refused("is a column of the table"):
+        lake.tarn("table", "settle", "ns.u", "b", "--as", "a")
+    lake.tarn("table", "settle", "ns.t", "v", "--convert")
+    assert lake.compact("t", **DECODE)["commits"] == 1
+    assert lake.sql("FROM lake.ns.t").to_pylist() == rows
+
+
 def case_alike(lake, _options):
     """A type that tarn can only copy: each kind of files is joined, and an odd file stays."""
     lake.world.worker()
@@ -129,6 +152,7 @@ def case_alike(lake, _options):
             table.append(row.append_column(column, [["x"]]))
     done = lake.compact("t", **{"min-input-files": 2})
     assert len(lake.data_files("t")) == 3 and values(lake, "t") == [b"abcd"] * 6, done
+    assert (done["data-files"], done["refused-data-files"]) == (6, 1), done
     assert "disputed" not in done, done
 
 

@@ -39,7 +39,15 @@ static status map_column(struct settling *self, struct str target, struct diag *
     if (stored.size == 0)
         TRY(name_mapping_follow(&mapping, NULL, table->schema, table->last_column_id, arena, diag,
                                 &is_changed));
-    TRY(name_mapping_assign(&mapping, field, str_from_pos(self->column, parent.size), arena, diag));
+    struct str name = str_from_pos(self->column, parent.size);
+    const struct schema_field *owner = schema_field_by_name(table->schema, self->column);
+    const struct name_mapping *entry =
+        owner == NULL ? NULL : name_mapping_with_id(&mapping, owner->id);
+    if (entry != NULL && owner != field && entry->name_count == 1 && str_eq(entry->names[0], name))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "%.*s is a column of the table, which would lose the values of these files",
+                    STR_ARG(self->column));
+    TRY(name_mapping_assign(&mapping, field, name, arena, diag));
     self->property = NAME_MAPPING_PROPERTY;
     name_mapping_write(&mapping, &self->value);
     return OK;

@@ -108,6 +108,15 @@ static const struct schema_field *field_like(const struct walk *walk, int32_t pa
     return NULL;
 }
 
+static status name_column(const struct walk *walk, const struct parquet_node *node,
+                          const struct schema_field *parent, struct str *out)
+{
+    *out = node->name;
+    return parent == NULL ? OK
+                          : TEXT_PRINTF(walk->look->arena, *out, walk->diag, "%.*s.%.*s",
+                                        STR_ARG(parent->full_name), STR_ARG(node->name));
+}
+
 static status account_for(const struct walk *walk, const struct parquet_node *node, int32_t id,
                           const struct schema_field *parent)
 {
@@ -122,20 +131,23 @@ static status account_for(const struct walk *walk, const struct parquet_node *no
         field_like(walk, parent == NULL ? -1 : parent->id, node->name);
     if (is_dropped && like == NULL)
         return OK;
-    struct str path = node->name;
-    if (parent != NULL)
-        TRY(TEXT_PRINTF(walk->look->arena, path, walk->diag, "%.*s.%.*s",
-                        STR_ARG(parent->full_name), STR_ARG(node->name)));
+    struct str path;
+    TRY(name_column(walk, node, parent, &path));
     if (json_has_text(rules->discarded, path))
         return OK;
-    *walk->remedy = (struct file_remedy){path, .may_map = !walk->has_ids, .may_discard = true,
-                                         .likely = like != NULL ? like->full_name : STR("")};
-    return FAIL(walk->diag, DISPUTED, "a rewrite would lose its column %.*s, because %s",
-                STR_ARG(str_cut(path, NAME_BYTES)),
-                is_dropped       ? "the table's name mapping gives that name to a dropped column"
-                : !walk->has_ids ? "the table's name mapping does not give it a column of its own"
-                : id < 0         ? "that column has no field id, although others have one"
-                                 : "its field id means no column there");
+    bool is_second = schema_field_by_id(walk->schema, id) != NULL;
+    *walk->remedy =
+        (struct file_remedy){path, .may_map = !walk->has_ids && !is_second, .may_discard = true,
+                             .likely = like != NULL ? like->full_name : STR("")};
+    return FAIL(
+        walk->diag, DISPUTED, "a rewrite would lose its column %.*s, because %s",
+        STR_ARG(str_cut(path, NAME_BYTES)),
+        is_dropped
+            ? "a dropped column and a later one have that name, and the file may be of either"
+        : is_second      ? "another column of the file means the same column of the table"
+        : !walk->has_ids ? "the table's name mapping does not give it a column of its own"
+        : id < 0         ? "that column has no field id, although others have one"
+                         : "its field id means no column there");
 }
 
 /* --- a column that is a field --- */
@@ -270,6 +282,27 @@ static status take_field(const struct walk *walk, const struct parquet_node *nod
     return check_readers_agree(walk, node, field);
 }
 
+/* The file may be older or newer than the rename after which another column took the name. */
+static status check_name_is_own(const struct walk *walk, const struct parquet_node *node,
+                                const struct schema_field *field, const struct schema_field *parent)
+{
+    const struct file_rules *rules = walk->look->rules;
+    struct str path;
+    if (walk->has_ids || rules->has_physical_names || walk->look->source == NULL ||
+        str_eq(field->name, node->name))
+        return OK;
+    TRY(name_column(walk, node, parent, &path));
+    if (schema_field_by_name(walk->schema, path) == NULL || json_has_text(rules->converted, path) ||
+        !has_values(walk->look->file, node))
+        return OK;
+    *walk->remedy =
+        (struct file_remedy){path, .may_map = true, .may_convert = true, .likely = path};
+    return FAIL(walk->diag, DISPUTED,
+                "readers show its column %.*s as %.*s, but a newer file would mean the column that "
+                "has that name now",
+                STR_ARG(str_cut(path, NAME_BYTES)), STR_ARG(str_cut(field->full_name, NAME_BYTES)));
+}
+
 /* `parent` is NULL for the root. */
 static status take_struct(const struct walk *walk, const struct parquet_node *node,
                           const struct schema_field *parent, const struct name_mapping *names)
@@ -282,6 +315,8 @@ static status take_struct(const struct walk *walk, const struct parquet_node *no
         const struct schema_field *field = schema_field_by_id(walk->schema, id);
         bool is_field = field != NULL && field->parent_id == (parent == NULL ? -1 : parent->id) &&
                         !*found_flag(walk, field);
+        if (is_field)
+            TRY(check_name_is_own(walk, child, field, parent));
         TRY(is_field ? take_field(walk, child, field, entry)
                      : account_for(walk, child, id, parent));
     }

@@ -162,3 +162,40 @@ status name_mapping_follow(struct name_mapping *root, const struct schema *befor
     }
     return OK;
 }
+
+static status keep_level(struct name_mapping *root, const struct name_mapping *level,
+                         const struct name_mapping *former, const struct schema *now,
+                         struct arena *arena, struct diag *diag, bool *in_changed)
+{
+    for (size_t i = 0; i < former->field_count; i++) {
+        const struct name_mapping *old = &former->fields[i];
+        const struct schema_field *field = schema_field_by_id(now, old->id);
+        if (field == NULL || field->parent_id != level->id)
+            continue;
+        for (size_t k = 0; k < old->name_count; k++) {
+            const struct name_mapping *holder = name_mapping_named(level, old->names[k], i);
+            if (holder == NULL || holder->id == old->id)
+                continue;
+            TRY(name_mapping_assign(root, field, old->names[k], arena, diag));
+            *in_changed = true;
+        }
+        struct name_mapping *entry =
+            old->field_count > 0 ? name_mapping_with_id(level, old->id) : NULL;
+        /* The entry may have gone with its last name, and come back without its fields. */
+        if (entry != NULL && entry->field_count == 0) {
+            entry->fields = old->fields;
+            entry->field_count = entry->field_room = old->field_count;
+            *in_changed = true;
+        } else if (entry != NULL) {
+            TRY(keep_level(root, entry, old, now, arena, diag, in_changed));
+        }
+    }
+    return OK;
+}
+
+status name_mapping_keep(struct name_mapping *root, const struct name_mapping *former,
+                         const struct schema *now, struct arena *arena, struct diag *diag,
+                         bool *in_changed)
+{
+    return keep_level(root, root, former, now, arena, diag, in_changed);
+}

@@ -152,7 +152,7 @@ static status run_round(struct compact_job *job, const struct scope *scope, stru
     TRY(compact_view_open(job, json_get(job->task->input, "where"), diag));
     TRY(read_rules(job, scope, diag));
     TRY(find_partitions(job, scope, diag, &partitions));
-    if (scope->pieces != NULL) {
+    if (scope->pieces != NULL && job->report.commits == 0) {
         job->report.data_files = job->view.data_files;
         job->report.delete_files = job->view.delete_files;
     }

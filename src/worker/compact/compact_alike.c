@@ -67,7 +67,9 @@ static status choose(const struct sorting *self, const struct diag *why, struct 
              end < count && kinds[first].hash != 0 && kinds[end].hash == kinds[first].hash;)
             end++;
         if (end - first == 1) {
-            TRY(compact_refuse_file(self->job, source_of(self, kinds[first].index), why, diag));
+            const struct compact_source *source = source_of(self, kinds[first].index);
+            if (!compact_has_written(self->job, source->path))
+                TRY(compact_refuse_file(self->job, source, why, diag));
             continue;
         }
         joinable++;

@@ -55,6 +55,7 @@ static status add_remedy(const struct compact_job *job, const struct file_remedy
         write_command(&job->table, remedy->column, "--discard", STR(""), &text);
     }
     if (remedy->may_convert) {
+        buf_str(&text, remedy->may_map ? STR(". ") : STR(""));
         buf_str(&text, STR("To keep what DuckDB and PyIceberg read, run "));
         write_command(&job->table, remedy->column, "--convert", STR(""), &text);
     }

@@ -11,6 +11,7 @@
 #include "worker/run/worker_internal.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { TAIL_BYTES = 64 << 10 };
@@ -27,6 +28,13 @@ status compact_name_file(struct compact_job *job, const char *ending, struct are
         (uint64_t)atomic_fetch_add(&job->files_named, 1), chance, ending);
     *out = table_new_file(job->table.metadata, STR(""), name, arena);
     return out->data == NULL ? NO_MEMORY(diag) : OK;
+}
+
+bool compact_has_written(const struct compact_job *job, struct str path)
+{
+    char start[48];
+    (void)snprintf(start, sizeof(start), "compact-%" PRIu64 "-", job->task->fence.task);
+    return str_starts(str_from_pos(path, (size_t)(str_rfind(path, '/') + 1)), str_from(start));
 }
 
 static status read_local_range(struct env *env, const char *path, int64_t offset, int64_t wanted,

@@ -241,6 +241,8 @@ struct str compact_scratch(struct compact_job *job, const char *what, struct are
 /* Makes a unique file name in the table's data folder. */
 status compact_name_file(struct compact_job *job, const char *ending, struct arena *arena,
                          struct diag *diag, struct str *out);
+/* Whether the file has such a name of this task. */
+bool compact_has_written(const struct compact_job *job, struct str path);
 /* Copies a file of the table to the local path `to`. The size is that of its manifest entry. Any
  * thread. */
 status compact_fetch(const struct compact_job *job, struct str path, uint64_t size_bytes,

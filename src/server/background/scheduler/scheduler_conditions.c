@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scheduler_conditions.c - the leader's conditions about jobs, tasks that fail, disputed files,
- * webhooks, warehouses and alarms. They are read from the state, so a new leader finds them again.
+ * scheduler_conditions.c - the leader's conditions about jobs, tasks that fail, webhooks,
+ * warehouses and alarms. They are read from the state, so a new leader finds them again.
  *
  * The leader reads each ended task once, and then only those that have failed. A later task of the
  * same work takes the place of an earlier one.
@@ -61,78 +61,23 @@ static bool has_failed(const struct jobs_task *task)
             (task->state < JOBS_DONE && task->attempt >= ATTEMPTS_MIN));
 }
 
-/* The result of a compaction that is done; otherwise NULL. */
-static const struct json *compaction_of(const struct jobs_task *task, struct arena *arena)
+static void remember(struct scheduler *scheduler, const struct jobs_task *task, struct arena *arena)
 {
-    const struct json *result = NULL;
-    if (task->state == JOBS_DONE && str_is(task->work.kind, "compact"))
-        (void)is_ok(json_parse_document(arena, task->result, NULL, &result));
-    return result;
-}
-
-/* Only a compaction that has looked at all files shows that none is disputed any more. */
-static bool ends_dispute(const struct jobs_task *task, const struct json *result,
-                         struct arena *arena)
-{
-    static const char *const partial[] = {"limits", "where", "part", "branch", "dry-run"};
-    const struct json *input = NULL;
-    bool is_whole = is_ok(json_parse_document(arena, task->work.input, NULL, &input));
-    for (size_t i = 0; i < COUNTOF(partial); i++)
-        is_whole &= json_get(input, partial[i]) == NULL;
-    return is_whole && (json_u64_or(result, "parts", 0) == 0 ||
-                        json_u64_or(result, "refused-data-files", 0) == 0);
-}
-
-/* The task takes the place of the last one of this work if `is_kept`, or else frees that place. */
-static void replace(struct scheduler *scheduler, const struct jobs_task *task, uint64_t work,
-                    bool is_kept)
-{
+    bool is_failure = has_failed(task);
+    if (!is_failure && (task->state != JOBS_DONE || scheduler->failed_count == 0))
+        return;
+    uint64_t work = work_of(task, arena);
     size_t at = 0;
     while (at < scheduler->failed_count && scheduler->failed[at].work != work)
         at++;
-    if (!is_kept && at < scheduler->failed_count)
+    if (!is_failure && at < scheduler->failed_count)
         scheduler->failed[at] = scheduler->failed[--scheduler->failed_count];
-    if (!is_kept || at == SCHEDULER_FAILED_MAX)
+    if (!is_failure || at == SCHEDULER_FAILED_MAX)
         return;
     uint64_t since_ms = at < scheduler->failed_count ? scheduler->failed[at].since_ms : 0;
     scheduler->failed[at] =
         (struct scheduler_failed){task->id, work, since_ms != 0 ? since_ms : task->ended_ms};
     scheduler->failed_count = u64_max(scheduler->failed_count, at + 1);
-}
-
-static void remember(struct scheduler *scheduler, const struct jobs_task *task, struct arena *arena)
-{
-    const struct json *compaction = compaction_of(task, arena);
-    bool is_failure = has_failed(task), is_disputed = json_get(compaction, "disputed") != NULL;
-    if (is_failure || (task->state == JOBS_DONE && scheduler->failed_count > 0))
-        replace(scheduler, task, work_of(task, arena), is_failure);
-    if (is_disputed || (compaction != NULL && scheduler->failed_count > 0 &&
-                        ends_dispute(task, compaction, arena)))
-        replace(scheduler, task, str_hash(table_of(task, arena)), is_disputed);
-}
-
-static uint64_t lasted_ms(const struct scheduler *scheduler, uint64_t since_ms)
-{
-    uint64_t now_ms = node_log_time_ms(scheduler->node);
-    return since_ms != 0 ? now_ms - u64_min(now_ms, since_ms) : 0;
-}
-
-/* False: the task has no disputed file. */
-static bool raise_dispute(struct scheduler *scheduler, const struct jobs_task *task,
-                          uint64_t since_ms, struct arena *arena)
-{
-    const struct json *disputed = json_get(compaction_of(task, arena), "disputed");
-    struct str file = json_text(disputed, "file");
-    if (disputed == NULL)
-        return false;
-    condition_raise(scheduler->log,
-                    (struct condition_note){.kind = CONDITION_DISPUTED,
-                                            .subject = table_of(task, arena),
-                                            .lasted_ms = lasted_ms(scheduler, since_ms)},
-                    "task %" PRIu64 " has left the file %.*s as it is\n%.*s", task->id,
-                    STR_ARG(str_cut(str_from_pos(file, (size_t)(str_rfind(file, '/') + 1)), 100)),
-                    STR_ARG(json_text(disputed, "why")));
-    return true;
 }
 
 /* A task that a person has started once is that person's concern. */
@@ -141,6 +86,7 @@ static void raise_for(struct scheduler *scheduler, const struct jobs_task *task,
 {
     struct arena *arena = jobs->arena;
     struct jobs_definition job;
+    uint64_t now_ms = node_log_time_ms(scheduler->node);
     bool is_parked = task->state == JOBS_PARKED;
     struct condition_note note = {.kind = CONDITION_JOB_FAILS, .subject = task->definition};
     if (note.subject.size > 0 && !is_ok(jobs_get_definition(jobs, task->definition, &job)))
@@ -153,7 +99,7 @@ static void raise_for(struct scheduler *scheduler, const struct jobs_task *task,
     if (note.subject.size == 0)
         note = (struct condition_note){.kind = CONDITION_PARKED,
                                        .subject = arena_printf(arena, "%" PRIu64, task->id)};
-    note.lasted_ms = lasted_ms(scheduler, since_ms);
+    note.lasted_ms = since_ms != 0 ? now_ms - u64_min(now_ms, since_ms) : 0;
     condition_raise(scheduler->log, note,
                     "task %" PRIu64 " of the kind %.*s %s attempt %" PRIu64 "\n%.*s", task->id,
                     STR_ARG(task->work.kind), is_parked ? "is parked after" : "is at",
@@ -167,8 +113,10 @@ static void remember_all(struct scheduler *scheduler, struct jobs_context *one, 
     for (size_t i = 0; i < count; i++) {
         struct jobs_task task;
         arena_rewind(one->arena, 1 << 20);
-        if (is_ok(jobs_get_task(one, ids[i], &task)))
-            remember(scheduler, &task, one->arena);
+        if (!is_ok(jobs_get_task(one, ids[i], &task)))
+            continue;
+        remember(scheduler, &task, one->arena);
+        scheduler__note_dispute(scheduler, &task, one);
     }
 }
 
@@ -180,15 +128,14 @@ static status look_at_tasks(struct scheduler *scheduler, struct jobs_context *jo
     TRY(jobs_ended_after(jobs, &scheduler->ended_place, ENDED_AT_ONCE, &ids, &count));
     remember_all(scheduler, one, ids, count);
     bool is_caught_up = count < ENDED_AT_ONCE;
+    if (is_caught_up)
+        scheduler__raise_disputes(scheduler, one);
     TRY(jobs_first_delayed(jobs, DELAYED_AT_ONCE, &ids, &count));
     remember_all(scheduler, one, ids, count);
     for (size_t i = scheduler->failed_count; i-- > 0;) {
         struct jobs_task task;
         arena_rewind(one->arena, 1 << 20);
-        bool exists = is_ok(jobs_get_task(one, scheduler->failed[i].task, &task));
-        if (exists && raise_dispute(scheduler, &task, scheduler->failed[i].since_ms, one->arena))
-            continue;
-        if (!exists || !has_failed(&task))
+        if (!is_ok(jobs_get_task(one, scheduler->failed[i].task, &task)) || !has_failed(&task))
             scheduler->failed[i] = scheduler->failed[--scheduler->failed_count];
         else if (is_caught_up)
             raise_for(scheduler, &task, scheduler->failed[i].since_ms, one);
@@ -347,7 +294,7 @@ void scheduler__forget_conditions(struct scheduler *scheduler)
         return;
     scheduler->conditions_ns = 0;
     scheduler->ended_place = (struct jobs_ended_place){0, 0};
-    scheduler->failed_count = 0;
+    scheduler->failed_count = scheduler->disputed_count = 0;
     scheduler->checked_job[0] = '\0';
     /* The first sweep only ends the round, which may have raised some. */
     condition_sweep(scheduler->log, CONDITION_JOB_INPUT);

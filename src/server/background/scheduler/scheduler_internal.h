@@ -71,6 +71,8 @@ struct scheduler {
     char checked_job[JOBS_TENANT_MAX + JOBS_NAME_MAX + 1]; /* the last whose input was checked */
     size_t failed_count;
     struct scheduler_failed failed[SCHEDULER_FAILED_MAX];
+    size_t disputed_count;
+    struct scheduler_failed disputed[SCHEDULER_FAILED_MAX]; /* `work` stands for the table */
     struct damage_watch damage;
     size_t seen_count;
     struct scheduler_seen seen[SCHEDULER_SEEN_MAX]; /* ascending by task */
@@ -118,3 +120,9 @@ status scheduler__open_lanes(struct scheduler *scheduler, struct diag *diag);
 void scheduler__close_lanes(struct scheduler *scheduler);
 /* Whether a lane has a task. */
 bool scheduler__works(struct scheduler *scheduler);
+
+/* scheduler_disputes.c: call the first for each task that has ended, and the second in each round
+ * of conditions. The second rewinds the context's arena. */
+void scheduler__note_dispute(struct scheduler *scheduler, const struct jobs_task *task,
+                             struct jobs_context *jobs);
+void scheduler__raise_disputes(struct scheduler *scheduler, struct jobs_context *jobs);

@@ -6,8 +6,10 @@
  *     manifests. If another commit has taken that id, the catalog gives another one. A commit that
  *     goes on to use the writer's id is then refused as a conflict.
  * M2  Files without field ids are read by the name mapping. Only some writers maintain it, so the
- *     catalog does.
+ *     catalog does. Those writers pass a name to the column that has it now, which would move the
+ *     values of older files into that column. So the catalog undoes that.
  */
+#include "state/catalog/rows.h"
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"
 #include "table/schema/name_mapping.h"
@@ -49,15 +51,15 @@ status table__check_snapshot_ids(struct table_edit *edit, const struct json *sna
 
 /* --- names (M2) --- */
 
-/* The mapping of a table with another format's log is written with that log. A replica gets that
- * of its source, and a client of the Metastore's API writes the metadata file itself. */
+/* The mapping of a table with another format's log is written with that log. A replica and a
+ * restore bring their own, and a client of the Metastore's API writes the metadata file itself. */
 static bool keeps_own_mapping(const struct table_edit *edit)
 {
     struct str mode;
     bool has_own = edit->base.delta_mode > DELTA_CLOSED ||
                    (edit->delta != NULL && table__property_get(edit, DELTA_MAPPING, &mode));
     return !has_own && !table__is_followed(&edit->now) && !edit->context->is_replica &&
-           edit->context->hive == NULL;
+           !edit->context->renews_schemas && edit->context->hive == NULL;
 }
 
 status table__follow_names(struct table_edit *edit)
@@ -65,7 +67,8 @@ status table__follow_names(struct table_edit *edit)
     struct catalog_context *context = edit->context;
     const struct schema *before = NULL, *now = NULL;
     struct table_properties *properties;
-    struct name_mapping mapping;
+    struct name_mapping mapping, former;
+    const struct json *row = NULL;
     bool is_changed = false;
     struct str stored;
     struct buf text;
@@ -82,6 +85,12 @@ status table__follow_names(struct table_edit *edit)
     TRY(table__schema_find(edit, edit->now.current_schema_id, &now));
     TRY(name_mapping_follow(&mapping, before, now, edit->now.last_column_id, context->arena,
                             context->diag, &is_changed));
+    /* The row of the properties is written at the end of the commit. */
+    struct key key = table__key(edit, PART_PROPERTIES);
+    TRY(rows__get(context, &key, &row));
+    if (is_ok(name_mapping_parse(context->arena, json_text(row, NAME_MAPPING_PROPERTY), NULL,
+                                 &former)))
+        TRY(name_mapping_keep(&mapping, &former, now, context->arena, context->diag, &is_changed));
     if (!is_changed)
         return OK;
     table__buf(edit, &text);
