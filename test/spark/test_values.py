@@ -68,6 +68,7 @@ def read(lake, spark, made, errors):
     known = [each.name for each in table.schema().fields
              if not re.search(r"\btime\b", str(each.field_type))]  # Spark has no such type
     with lake.duckdb() as connection:
+        connection.execute("SET threads = 1")  # Several scans of one table can block each other.
         readers = {"Spark": lambda: by_sql(spark.sql, f"ice.ns.{made.name}", known, filters)}
         # PyIceberg refuses equality deletes. DuckDB 1.5 also deletes rows whose key is null.
         if not made.has_deleted_keys:
