@@ -8,10 +8,9 @@ import uuid
 
 import pyarrow as pa
 import pyarrow.parquet as pq
-from pyiceberg.manifest import DATA_FILE_TYPE, DataFile, DataFileContent, FileFormat
+from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.table import Table
 from pyiceberg.typedef import Record
-from pyiceberg.types import IntegerType
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "compact"))
 tables = importlib.import_module("tables")
@@ -19,9 +18,6 @@ tables = importlib.import_module("tables")
 
 def delete_by_key(table: Table, column: str, value: int) -> None:
     """One commit without a data file. The table has no partitions."""
-    ids = DATA_FILE_TYPE[2].field(135).field_type  # PyIceberg would write them as longs
-    object.__setattr__(ids, "element_type", IntegerType())
-    vars(ids).pop("element_field", None)
     key = table.refresh().schema().find_field(column)
     path = f"{table.location()}/data/{uuid.uuid4()}.parquet"
     with table.io.new_output(path).create() as out:

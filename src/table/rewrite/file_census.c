@@ -177,7 +177,7 @@ static status check_readers_agree(const struct walk *walk, const struct parquet_
                                       walk->diag, &is_shifted));
     if (!is_shifted && (!is_other || !has_values(look->file, leaf)))
         return OK;
-    is_settled |= look->rules->converts_times && !is_shifted && column->logical != PARQUET_DECIMAL;
+    is_settled |= look->rules->converts_units && !is_shifted;
     if (is_settled && !look->rules->cannot_convert)
         return OK;
     if (is_settled)

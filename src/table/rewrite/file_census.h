@@ -19,7 +19,7 @@ struct file_rules {
     const struct table *table;
     struct name_mapping mapping;
     const struct json *discarded, *converted;
-    bool converts_times; /* of any column, since the user has asked for a rewrite of all files */
+    bool converts_units; /* of any column, since the user has asked for a rewrite of all files */
     bool cannot_convert; /* the rewriter reads like Spark, whatever the owner has settled */
     bool has_physical_names; /* by Delta's column mapping */
 };

@@ -15,6 +15,7 @@ struct sums {
     struct diag *diag;
     struct scan_spec spec; /* of the present manifest */
     struct census removed, added, file;
+    bool has_deletes; /* so there may be fewer rows; the totals of a summary may be miscounted */
 };
 
 static status take_entry(void *context, struct data_entry *entry)
@@ -78,6 +79,8 @@ static status read_manifests(struct sums *sums)
     size_t count;
     TRY(snapshot_read_unchecked(check->reader, check->snapshot, sums->arena, sums->diag, &lines,
                                 &count));
+    for (size_t i = 0; i < count; i++)
+        sums->has_deletes |= lines[i].content == MANIFEST_DELETES;
     arena_init(&manifest, sums->arena->allocator, MANIFEST_ARENA_BYTES_MAX);
     status result = OK;
     for (size_t i = 0; i < count && is_ok(result); i++, arena_reset(&manifest))
@@ -98,5 +101,5 @@ status replace_check(const struct replace_check *check, struct arena *arena, str
     TRY(census_init(&sums.file, schema, false, arena, diag));
     TRY(read_manifests(&sums));
     return census_compare(&sums.removed, &sums.added,
-                          check->has_deletes ? sums.removed.rows - sums.added.rows : 0, diag);
+                          sums.has_deletes ? sums.removed.rows - sums.added.rows : 0, diag);
 }

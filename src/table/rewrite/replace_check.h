@@ -11,7 +11,6 @@ struct replace_check {
     const struct json *snapshot;
     const struct json *schema; /* the table's current one */
     const struct json *specs;  /* an array of the table's partition specs */
-    bool has_deletes;          /* the parent may have delete files, so there may be fewer rows */
 };
 /* DISPUTED: the rows differ, or lie outside their partition. Otherwise it fails as the reader and
  * the manifests do. */

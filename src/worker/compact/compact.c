@@ -126,7 +126,7 @@ static status read_rules(struct compact_job *job, const struct scope *scope, str
     if (rules->files_max != UINT64_MAX)
         rules->files_max -= u64_min(rules->files_max, job->report.removed_files);
     TRY(file_rules_read(job->table.metadata, &job->view.arena, diag, &job->view.columns));
-    job->view.columns.converts_times = rules->rewrite_all;
+    job->view.columns.converts_units = rules->rewrite_all;
     return check_writable(job, diag);
 }
 

@@ -98,9 +98,7 @@ static status check_deletes(struct own_files *files, const struct screened *adde
 static status check_rewrite(struct own_files *files, const struct screened *added,
                             struct arena *arena, struct diag *diag)
 {
-    struct str deletes = json_text(json_get(added->parent, "summary"), "total-delete-files");
-    const struct replace_check check = {&files->reader, added->child, added->schema, added->specs,
-                                        .has_deletes = !str_is(deletes, "0")};
+    const struct replace_check check = {&files->reader, added->child, added->schema, added->specs};
     status result = replace_check(&check, arena, diag);
     if (status_class_of(result.code) != CLASS_INVALID)
         return result;
