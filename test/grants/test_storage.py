@@ -258,7 +258,8 @@ def test_no_table_where_old_keys_are_valid(lab: Lab) -> None:
 
     place = "s3://lake/cloud/ns/purged"
     eve.table("ns.purged", "cloud", location=place)
-    eve.ok("DELETE", TABLES + "/purged?purgeRequested=true&below-window=true")
+    admin.ok("POST", MANAGE + "/warehouse/cloud", {"history-seconds": 0})
+    eve.ok("DELETE", TABLES + "/purged?purgeRequested=true")
     until(lambda: b"credentials" in bob.gets(400, "POST", TABLES,
                                              table_body("next", location=place)).body)
     eve.table("ns.again", "cloud", location=place)

@@ -100,8 +100,8 @@ static status check_rewrite(struct own_files *files, const struct screened *adde
 {
     const struct replace_check check = {&files->reader, added->child, added->schema, added->specs};
     status result = replace_check(&check, arena, diag);
-    if (status_class_of(result.code) != CLASS_INVALID)
-        return result;
+    if (result.code != STATUS_DISPUTED)
+        return is_ok(result) ? OK : judge_unchecked(files, added, result, diag);
     return FAIL(&files->call->diag, ILLEGAL_ARGUMENT,
                 "The rewrite is refused, because %s. Nothing was committed. Leave the table to "
                 "tarn's own workers",

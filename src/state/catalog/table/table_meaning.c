@@ -21,7 +21,8 @@ void table__note_id(const struct table_edit *edit, const struct json *sent, cons
 {
     int32_t id = given;
     (void)json_as_i32(json_get(sent, key), &id);
-    if (!edit->creating && id != given && id >= 0)
+    /* Some writers send 0 for any id. It is never that of a later definition. */
+    if (!edit->creating && id != given && id > 0)
         *out = (struct table_renumbered){what, id};
 }
 
