@@ -86,7 +86,7 @@ static void conditions_become_expressions(void **state)
         {"wide > -100000000000000000002", TEST("gt", "wide", "'-100000000000000000002.00'")},
         {"wide IN (1.234567890123456789E+17, 100e-04, 25e-1)",
          "{'type':'in','term':'wide','values':['0.01','2.50','123456789012345678.90']}"},
-        {"`s`.x >= 1.5e2", TEST("gt-eq", "s.x", "150")},
+        {"`s`.x >= 1.5e2", TEST("gt-eq", "s.x", "150.0")},
     };
     struct arena arena;
     (void)state;
