@@ -72,7 +72,8 @@ def read(lake, spark, made, errors):
         readers = {"Spark": lambda: by_sql(spark.sql, f"ice.ns.{made.name}", known, filters)}
         # PyIceberg refuses equality deletes. DuckDB 1.5 also deletes rows whose key is null.
         if not made.has_deleted_keys:
-            readers["PyIceberg"] = lambda: by_pyiceberg(table, filters)
+            if "list<struct" not in str(table.schema()):  # It reads a null of that type as [].
+                readers["PyIceberg"] = lambda: by_pyiceberg(table, filters)
             readers["DuckDB"] = lambda: by_sql(
                 lambda text: connection.execute(text).to_arrow_table(), f"lake.ns.{made.name}",
                 ["*"], filters)
