@@ -46,12 +46,18 @@ def instructions_in(file):
 
 
 def calls_in(text):
-    """Without the node's looks at its own memory, which it repeats by the clock."""
-    count, looking = 0, set()
+    """Without the node's looks at its own memory, which it repeats by the clock. LMDB writes a
+    single page by pwrite, and neighbouring ones by lseek and writev. Which pages are neighbours is
+    chance, so each page counts as one call."""
+    count, looking, previous = 0, set(), {}
     for thread, name, arguments in CALL.findall(text):
         if "/proc/self/statm" in arguments:
             looking.add(thread)
-        count += thread not in looking and not WAITS.search(name)
+        if name == "sys_writev" and previous.get(thread) == "sys_lseek":
+            count += int(re.search(r"(\d+) \)", arguments)[1]) - 1
+        else:
+            count += thread not in looking and not WAITS.search(name)
+        previous[thread] = name
         if name == "sys_close":
             looking.discard(thread)
     return count
@@ -60,21 +66,11 @@ def calls_in(text):
 class Counted:
     """A node whose tables are made at full speed, and which then runs under Valgrind."""
 
-    def __init__(self, lake):
+    def __init__(self, lake, has_tables):
         self.folder, (self.node,) = pathlib.Path(lake.world.folder), lake.world.nodes
-        large.make(lake, "large", 2000)
-        committed = [f"committed{number:03}" for number in range(COMMITS * (ROUNDS + 1))]
-        for name in *committed, "loaded":
-            lake.call("POST", "/v1/lake/namespaces/ns/tables", {"name": name, "schema": {
-                "type": "struct", "fields": [{"id": number, "name": f"c{number}", "type": "long",
-                                              "required": False} for number in range(1, 21)]}})
         self.numbers, self.laps = {}, itertools.count(1)
-        self.connect()
-        for _ in range(100):
-            self.commit("loaded")
-        for name in committed * 9:
-            self.commit(name)
-        self.committed = iter(committed)
+        if has_tables:
+            self.fill(lake)
         self.node.stop()
         self.node.command[:0] = map(str, valgrind(self.folder))
         library, switch = self.folder / "no_timers.so", self.folder / "switch"
@@ -88,6 +84,20 @@ class Counted:
             file.write(b"\1")
         self.calls = open(self.folder / "calls", errors="replace")
         self.connect()
+
+    def fill(self, lake):
+        large.make(lake, "large", 2000)
+        committed = [f"committed{number:03}" for number in range(COMMITS * (ROUNDS + 1))]
+        for name in *committed, "loaded":
+            lake.call("POST", "/v1/lake/namespaces/ns/tables", {"name": name, "schema": {
+                "type": "struct", "fields": [{"id": number, "name": f"c{number}", "type": "long",
+                                              "required": False} for number in range(1, 21)]}})
+        self.connect()
+        for _ in range(100):
+            self.commit("loaded")
+        for name in committed * 9:
+            self.commit(name)
+        self.committed = iter(committed)
 
     def connect(self):
         self.connection = http.client.HTTPConnection("127.0.0.1", self.node.port, timeout=600)
@@ -212,12 +222,14 @@ def main():
     options, report = parser.parse_args(), runner.Report()
     record = tomllib.loads(RECORD.read_text())
     with contextlib.ExitStack() as stack:
-        node = functools.cache(lambda: runner.of_suite(lambda: Counted(stack.enter_context(
-            Compactions("--maintenance", "off", "--measure-every", "0s", "--threads", "1",
-                        is_production=False)))))
+        @functools.cache
+        def node(has_tables=True):
+            return runner.of_suite(lambda: Counted(stack.enter_context(
+                Compactions("--maintenance", "off", "--measure-every", "0s", "--threads", "1",
+                            is_production=False)), has_tables))
         works = runner.chosen({"commit": lambda: node().count(repeated(node().commit), COMMITS),
                                "load": lambda: node().count(repeated(node().load), 100),
-                               "etcd-write": lambda: node().count(node().puts, 150),
+                               "etcd-write": lambda: node(False).count(node(False).puts, 150),
                                "plan": lambda: node().count(repeated(node().plan), 2),
                                "ingest": ingest}, options.patterns)
         is_recorded = record["toolchain"] == toolchain()
