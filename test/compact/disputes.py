@@ -113,7 +113,8 @@ def case_disputed_among_others(lake, _options):
     add(table, pa.table({"v": [4], "day": [1]}), [1], count=2)
     done = lake.compact("t", **DECODE)
     assert (done["rewritten-data-files"], done["added-data-files"]) == (2, 1), done
-    why = " ".join(each["why"] for each in done["refused"])
+    add(table.refresh(), pa.table({"v": [5], "day": [1]}), [1])
+    why = lake.tarn("table", "compact", "ns.t", "-p", "min-input-files=2")
     assert "not belong to the file's partition" in why and "its manifest says 2" in why, why
 
 
@@ -130,14 +131,38 @@ def case_reused_name(lake, _options):
     with table.update_schema() as change:
         change.add_column("v", StringType())
     rows = [{"old": {"zip": 7}, "v": None}] * 2
+    newer = pa.table({"old": [{"zip": 8}], "v": ["new"]})
+    for file in newer, newer.select(["v"]):
+        with refused("settle TABLE v --as v"):
+            add(table.refresh(), file)
     assert lake.sql("FROM lake.ns.t").to_pylist() == rows
     assert "settle ns.t v --convert" in lake.compact("t", **DECODE)["disputed"]["why"]
     mapped(lake, "u", [("a", pa.int64()), ("b", pa.int64())])
     with refused("is a column of the table"):
         lake.tarn("table", "settle", "ns.u", "b", "--as", "a")
     lake.tarn("table", "settle", "ns.t", "v", "--convert")
+    add(table.refresh(), place)
+    with refused("for the renamed column"):
+        add(table, newer)
     assert lake.compact("t", **DECODE)["commits"] == 1
-    assert lake.sql("FROM lake.ns.t").to_pylist() == rows
+    table.refresh().append(newer)
+    lake.tarn("table", "settle", "ns.t", "v", "--as", "v")
+    add(table.refresh(), newer)
+    assert lake.sql("FROM lake.ns.t ORDER BY old").to_pylist() == (
+        rows[:1] * 3 + newer.to_pylist() * 2)
+
+    # The schema changes in the same commit, and the file lies in the folder of another table.
+    other = mapped(lake, "w", [("a", pa.int64()), ("b", pa.int64())])
+    path = f"{table.location()}/data/taken.parquet"
+    with table.io.new_output(path).create() as out:
+        pq.write_table(pa.table({"b": ["x"]}), out)
+    with refused("for the renamed column"), other.transaction() as change:
+        change.update_schema().rename_column("b", "c").commit()
+        change.update_schema().add_column("b", StringType()).commit()
+        with change.update_snapshot().fast_append() as append:
+            append.append_data_file(DataFile.from_args(
+                content=DataFileContent.DATA, file_path=path, file_format=FileFormat.PARQUET,
+                partition=Record(), record_count=1, file_size_in_bytes=1, spec_id=0))
 
 
 def case_alike(lake, _options):

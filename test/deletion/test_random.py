@@ -12,10 +12,13 @@ import random
 import time
 import uuid
 
+import pyarrow.parquet as pq
 import runner
 from hive_metastore import ttypes as t
 from node import stop_all
 from pyiceberg.exceptions import BadRequestError
+from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
+from pyiceberg.typedef import Record
 from sites import hive_get, hive_storage, hive_table, rows, started
 from thrift.Thrift import TException
 from waiting import until
@@ -48,6 +51,7 @@ class History:
         self.moments = {}  # time in ms: {(warehouse, table): {ref: files}}
         self.dropped_hive = {}  # name: the time of the drop, and the files
         self.committed, self.borrowed = set(), set()  # all files that ever were
+        self.disputed = set()
 
     def fresh(self):
         self.number += 1
@@ -107,12 +111,33 @@ class History:
 
     def take(self):
         model, table = self.pick()
-        others = sorted(self.needed() - model.files())
+        others = sorted(self.needed() - model.files() - self.disputed)
         if others:
             taken = self.chance.sample(others, min(len(others), 2))
             table.add_files(taken)
             self.borrowed.update(taken)
             self.note(model, table)
+
+    def compact(self):
+        """A file with fewer rows than its manifest says stays, and the others are joined."""
+        model, table = self.pick()
+        odd = rows(self.fresh())
+        file = self.site.store.put(f"{table.location()}/data/odd{self.number}.parquet", odd)
+        with table.transaction() as change:
+            change.set_properties({"schema.name-mapping.default":
+                                   table.schema().name_mapping.model_dump_json()})
+            with change.update_snapshot().fast_append() as append:
+                append.append_data_file(DataFile.from_args(
+                    content=DataFileContent.DATA, file_path=file, file_format=FileFormat.PARQUET,
+                    partition=Record(), record_count=2, spec_id=0,
+                    file_size_in_bytes=os.path.getsize(self.site.store.path(file))))
+        self.disputed.add(file)
+        before = sorted(table.scan().to_arrow()["id"].to_pylist())
+        self.site.tarn(f"table compact shop.{model.name} --warehouse {model.warehouse} "
+                       "-p min-input-files=2")
+        self.note(model, table.refresh())
+        assert file in model.files()
+        assert sorted(table.scan().to_arrow()["id"].to_pylist()) == before
 
     def tag(self):
         model, table = self.pick()
@@ -348,7 +373,7 @@ class History:
                    "rename": 1, "purge": 3, "partition": 1, "hive_create": 2, "hive_drop": 1,
                    "hive_rename": 2, "restore": 1, "slow_writer": 3, "branch": 2, "policy": 1,
                    "delta_commit": 3, "engine_expiry": 3, "drop_refs": 2, "short_retention": 2,
-                   "hive_undo": 2}
+                   "hive_undo": 2, "compact": 2}
         steps = self.chance.choices(list(weights), list(weights.values()), k=STEPS)
         for done, step in enumerate(steps, 1):
             getattr(self, step)()
@@ -365,7 +390,8 @@ class History:
         for model in self.icebergs:
             self.orphans_of(model)
             table = self.site.catalog(model.warehouse).load_table(f"shop.{model.name}")
-            assert table.scan().to_arrow().num_rows == len(model.files())
+            assert table.scan().to_arrow().num_rows == sum(
+                pq.read_metadata(self.site.store.path(each)).num_rows for each in model.files())
             assert self.site.store.below(f"{table.location()}/data") <= self.needed()
         self.check(steps)
 

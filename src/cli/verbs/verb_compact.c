@@ -37,6 +37,15 @@ static status write_compact(struct cli *cli, struct json_writer *w, struct diag 
     return write_options(cli, w, diag);
 }
 
+static bool is_first_of_its_cause(const struct json *refused, const struct json *file)
+{
+    const struct json *each = NULL;
+    struct json_iter iter = json_iter(refused);
+    while (json_next(&iter, NULL, &each) && !str_eq(json_text(each, "why"), json_text(file, "why")))
+        continue;
+    return each == file;
+}
+
 static void print_refusal(struct cli *cli, const struct json *made)
 {
     struct str reason = STR("");
@@ -46,6 +55,15 @@ static void print_refusal(struct cli *cli, const struct json *made)
                   json_u64_or(made, "refused-data-files", 0));
     print_safe(cli->out, reason);
     (void)fputc('\n', cli->out);
+    const struct json *refused = json_get(made, "refused"), *file;
+    for (struct json_iter iter = json_iter(refused); json_next(&iter, NULL, &file);) {
+        if (!is_first_of_its_cause(refused, file) || str_ends(reason, json_text(file, "why")))
+            continue;
+        print_safe(cli->out, json_text(file, "file"));
+        (void)fputs(": ", cli->out);
+        print_safe(cli->out, json_text(file, "why"));
+        (void)fputc('\n', cli->out);
+    }
 }
 
 int cli_table_compact(struct cli *cli)

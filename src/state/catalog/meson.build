@@ -48,6 +48,6 @@ catalog_lib = static_library('catalog',
   'view/view_catalogs.c', 'view/view_version.c',
   'warehouse/location.c', 'warehouse/warehouse.c', 'warehouse/warehouse_change.c',
   include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep,
-  zstd_dep], override_options: busy_code)
+  rewrite_dep, zstd_dep], override_options: busy_code)
 catalog_dep = declare_dependency(link_with: catalog_lib, include_directories: src_inc,
-  dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep])
+  dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep, rewrite_dep])

@@ -86,3 +86,11 @@ const struct parquet_node *parquet_element(const struct parquet_node *list)
                       str_ends(repeated->name, STR("_tuple"));
     return is_element ? repeated : &repeated->children[0];
 }
+
+bool parquet_has_ids(const struct parquet_node *node)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < node->child_count && !is_found; i++)
+        is_found = node->children[i].field_id >= 0 || parquet_has_ids(&node->children[i]);
+    return is_found;
+}

@@ -25,3 +25,5 @@ status parquet_tree(const struct parquet_file *file, struct arena *arena, struct
 const struct parquet_node *parquet_child(const struct parquet_node *parent, struct str name);
 /* Also of a list in one of the older forms. */
 const struct parquet_node *parquet_element(const struct parquet_node *list);
+/* Whether a field below this one has an id. Readers use the name mapping only if none has. */
+bool parquet_has_ids(const struct parquet_node *node);

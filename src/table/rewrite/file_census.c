@@ -352,14 +352,6 @@ static void add_missing(const struct walk *walk, const struct schema_field *fiel
                is_known ? &value : NULL, &value);
 }
 
-static bool has_ids(const struct parquet_node *node)
-{
-    bool is_found = false;
-    for (size_t i = 0; i < node->child_count && !is_found; i++)
-        is_found = node->children[i].field_id >= 0 || has_ids(&node->children[i]);
-    return is_found;
-}
-
 status file_census(const struct file_look *look, struct census *census, struct diag *diag,
                    struct file_remedy *out_remedy)
 {
@@ -371,7 +363,7 @@ status file_census(const struct file_look *look, struct census *census, struct d
     census->rows = look->file->rows;
     TRY(ALLOCATE(look->arena, walk.is_found, count + 1, diag));
     TRY(parquet_tree(look->file, look->arena, diag, &root));
-    walk.has_ids = has_ids(&root);
+    walk.has_ids = parquet_has_ids(&root);
     TRY(take_struct(&walk, &root, NULL, &look->rules->mapping));
     for (size_t i = 0; i < count; i++)
         if (!walk.is_found[i])

@@ -60,7 +60,8 @@ static status leaf_type(struct arena *arena, struct str text, struct diag *diag,
     if (str_starts(text, STR("decimal(")))
         return decimal_type(arena, text, diag, out);
     return FAIL(diag, UNSUPPORTED,
-                "column %.*s has the type %.*s, which DuckDB cannot write as Iceberg wants it",
+                "column %.*s has the type %.*s, which DuckDB cannot write as Iceberg wants it. "
+                "Use another engine, such as Spark, for this work",
                 STR_ARG(out->name), STR_ARG(text));
 }
 

@@ -144,8 +144,8 @@ static status compare_footer(const struct file_check *self, struct file_look *lo
     if (look->lateness == LATE_NOT || !look->is_parquet || look->found.tier == OBJECT_ARCHIVE)
         return OK;
     arena_init(&arena, allocator_heap(), FILE_FOOTER_ARENA_BYTES);
-    status result = as_parsed(file_footer_read(self->table->store, location, look->found.bytes,
-                                               &arena, &look->why, &file));
+    status result = as_parsed(object_read_footer(self->table->store, location, look->found.bytes,
+                                                 &arena, &look->why, &file));
     if (is_ok(result))
         result = file_footer_compare(&file, &look->claims, self->name_mapping, &look->why);
     arena_deinit(&arena);

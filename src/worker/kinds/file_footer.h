@@ -1,17 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 /*
- * file_footer.h - reads the footer of a Parquet file in a store, and compares it with the file's
- * entry in a manifest.
+ * file_footer.h - compares the footer of a Parquet file with the file's entry in a manifest.
  */
-#include "io/object_store/object.h"
+#include "io/object_store/footer.h"
 #include "table/avro/avro.h"
-#include "table/parquet/parquet.h"
 
 enum { FILE_FOOTER_ARENA_BYTES = 256 << 20 };
-/* INVALID, UNSUPPORTED, NOMEM, and the failures of the store. */
-status file_footer_read(struct object_store *store, struct str location, uint64_t size_bytes,
-                        struct arena *arena, struct diag *diag, struct parquet_file *out);
 
 /* What a manifest says about a file's content. */
 struct file_claims {

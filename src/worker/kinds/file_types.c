@@ -26,7 +26,7 @@ status file_types_check(struct object_store *store, struct str location, uint64_
     struct arena arena;
 
     arena_init(&arena, allocator_heap(), FILE_FOOTER_ARENA_BYTES);
-    status result = file_footer_read(store, location, size_bytes, &arena, diag, &file);
+    status result = object_read_footer(store, location, size_bytes, &arena, diag, &file);
     for (size_t i = 0; is_ok(result) && i < file.column_count; i++) {
         const char *fault = fault_of(&file.columns[i], allows_nanoseconds);
         if (fault != NULL)

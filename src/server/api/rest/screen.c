@@ -11,11 +11,15 @@
  *     tables of others have.
  * S4  A writer that has missed a move still names data files by their old paths, so its position
  *     deletes would delete nothing. It is recognized by the folder of the files that it writes.
+ * S5  If a name of the table is contested, S2 also reads the footers. A file that is not the
+ *     table's own is not read, for the reason of S3, and counts as having that name.
  */
+#include "io/object_store/footer.h"
 #include "io/removal/referenced_files.h"
 #include "server/api/rest/call.h"
 #include "server/background/removal/deleted_orphans.h"
 #include "state/catalog/lookup.h"
+#include "table/rewrite/contested.h"
 
 enum { ARENA_BYTES = 512 << 20, FILE_BYTES_MAX = 256 << 20, LOOKS_MAX = 12 };
 /* These limit the lookups of existing files in the store and in the journal (S2, S3). */
@@ -119,21 +123,66 @@ static status judge_missing(struct look *look, struct str file)
                : OK;
 }
 
+static status refuse_name(struct look *look, struct str file, const struct contested_name *name)
+{
+    struct str path = str_cut(name->full_name, 60);
+    bool is_dropped = name->holder.size == 0;
+    look->is_refused = true;
+    return FAIL(&look->call->diag, ILLEGAL_ARGUMENT,
+                "Cannot commit: readers take the column %.*s of a file without field ids for %s "
+                "column that had this name earlier. If you mean today's column, compact the older "
+                "files, and run `tarn table settle TABLE %.*s --as %.*s`. Otherwise use `%s` "
+                "instead of `--as` (docs/reference/rewrite-checks.md). The file is %.*s",
+                STR_ARG(path), is_dropped ? "the dropped" : "the renamed", STR_ARG(path),
+                STR_ARG(path), is_dropped ? "--discard" : "--convert",
+                STR_ARG(str_from_pos(file, (size_t)(str_rfind(file, '/') + 1))));
+}
+
+/* S5. `file` is empty if it lies outside the warehouse. */
+static status check_names(struct look *look, struct str written, struct str file, uint64_t bytes)
+{
+    struct parquet_file footer;
+    struct parquet_node root;
+    bool is_read = false;
+    if (look->added->contested == NULL)
+        return OK;
+    if (file.size > 0)
+        TRY(is_own(look, file, &is_read));
+    if (is_read) {
+        status read =
+            object_read_footer(look->store, file, bytes, &look->name, &look->diag, &footer);
+        is_read = is_ok(read);
+        if (!is_read && read.code != STATUS_UNSUPPORTED && !is_final(look, read))
+            return read;
+        diag_reset(&look->diag);
+        if (is_read)
+            TRY(parquet_tree(&footer, &look->name, &look->diag, &root));
+        else if (file_name_is_unique(file))
+            return OK; /* An engine has written it as ORC or Avro, or has encrypted it. */
+    }
+    const struct contested_name *name =
+        contested_in_file(look->added->contested, is_read ? &root : NULL);
+    return name == NULL ? OK : refuse_name(look, written, name);
+}
+
 static status look_for_taken(struct look *look, struct str written)
 {
     struct str file;
     uint64_t bytes = 0;
-    if (look->passed++ % (look->added_count / TAKEN_MAX + 1) != 0 ||
-        look->searches == SEARCHES_MAX || !find(look, written, &file))
+    if (look->passed++ % (look->added_count / TAKEN_MAX + 1) != 0 || look->searches == SEARCHES_MAX)
         return OK;
+    if (!find(look, written, &file))
+        return check_names(look, written, STR(""), 0);
     bool is_inside = look->folder.size > 0 && catalog_location_within(file, look->folder);
     if (is_inside && file_name_is_unique(file) && look->fresh++ >= FRESH_MAX)
         return OK;
     look->added->has_own_taken |= is_inside && !file_name_is_unique(file);
     status asked = look->store->ops->size(look->store, file, &look->diag, &bytes);
-    if (!is_final(look, asked))
+    if (!is_ok(asked) && !is_final(look, asked))
         return asked;
-    return asked.code == STATUS_NOT_FOUND ? judge_missing(look, file) : OK;
+    if (asked.code == STATUS_NOT_FOUND)
+        TRY(judge_missing(look, file));
+    return check_names(look, written, file, bytes);
 }
 
 /* --- a table that has moved (S4) --- */

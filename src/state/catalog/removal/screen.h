@@ -9,7 +9,8 @@
  * deletion, so a commit never relies on a look that a deletion has outdated.
  *
  * A table with a name mapping takes files that were written long before, by add_files. Any deleter
- * of any table may have deleted those, so its commits stop here even without a mark.
+ * of any table may have deleted those, so its commits stop here even without a mark. Such
+ * a file must not have a name that readers would take for another column's (rewrite/contested.h).
  *
  * A snapshot also has the files of its parent. So the mark says, too, whether files of expired
  * snapshots were deleted. In such a table the parent of a new snapshot must still exist.
@@ -51,6 +52,7 @@ struct screened {
     struct str moved_from;             /* as in the table's header */
     bool takes_files;                  /* the table has a name mapping */
     struct screen_mark mark;
+    const struct contested_name *contested; /* of the table as the whole commit leaves it */
     /* Set by the caller. */
     bool has_passed;
     bool has_suspect;   /* a file exists, but a search that still runs may delete it */

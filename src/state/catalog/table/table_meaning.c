@@ -8,11 +8,14 @@
  * M2  Files without field ids are read by the name mapping. Only some writers maintain it, so the
  *     catalog does. Those writers pass a name to the column that has it now, which would move the
  *     values of older files into that column. So the catalog undoes that.
+ * M3  A newer file would then be read into the wrong column, so the screen refuses it.
  */
+#include "state/catalog/removal/screen.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/table.h"
 #include "table/delta/properties.h"
-#include "table/schema/name_mapping.h"
+#include "table/rewrite/contested.h"
+#include "table/rewrite/file_census.h"
 
 /* --- ids (M1) --- */
 
@@ -98,4 +101,26 @@ status table__follow_names(struct table_edit *edit)
     name_mapping_write(&mapping, &text);
     TRY(buf_finish(&text, "the name mapping", context->diag));
     return table__property_set(edit, STR(NAME_MAPPING_PROPERTY), buf_view(&text));
+}
+
+/* M3 */
+status table__screen_names(struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+    struct contested_properties texts = {STR(""), STR(""), STR("")};
+    struct table_properties *properties;
+    const struct schema *now = NULL;
+    for (struct screened *added = context->screen != NULL ? context->screen->first : NULL;
+         added != NULL; added = added->next) {
+        if (added->table != edit->id || added->has_passed || !added->takes_files)
+            continue;
+        TRY(table__properties(edit, &properties));
+        (void)table__property_get(edit, NAME_MAPPING_PROPERTY, &texts.mapping);
+        (void)table__property_get(edit, SETTLED_CONVERTED, &texts.converted);
+        (void)table__property_get(edit, SETTLED_DISCARDED, &texts.discarded);
+        TRY(table__schema_find(edit, edit->now.current_schema_id, &now));
+        if (now != NULL)
+            TRY(contested_list(now, &texts, context->arena, context->diag, &added->contested));
+    }
+    return OK;
 }
