@@ -65,6 +65,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_DROPPED: return "dropped, and can be restored";
     case KEY_DROPPED_EXPIRY: return "dropped, by the end of that time";
     case KEY_PROTECTED: return "protected from being dropped";
+    case KEY_WAITING: return "restrictions that wait on a name";
     case KEY_HOLD: return "tables whose files are being deleted";
     case KEY_CLAIM: return "locations of tables and views";
     case KEY_CLAIM_OF: return "locations by table or view";

@@ -158,13 +158,25 @@ class Site:
         text = answer.read()
         return answer.status, json.loads(text) if text.startswith(b"{") else None
 
-    def tarn(self, line, fails=False):
-        """What the command prints; with `fails` it must fail, and its error is returned too."""
+    def variables(self):
         told = {"TARN_TOKEN": self.token} if self.token else {}
         if any(each.is_up() for each in self.nodes):
             node = self.node()
             told |= {"TARN_URI": node.uri, "TARN_ADMIN_URI": node.admin_uri}
-        done = subprocess.run([TARN, *shlex.split(line)], env={**self.environment, **told},
+        return self.environment | told
+
+    @contextlib.contextmanager
+    def worker(self):
+        with subprocess.Popen([TARN, "worker"], env=self.variables(),
+                              stderr=subprocess.DEVNULL) as process:
+            try:
+                yield
+            finally:
+                process.terminate()
+
+    def tarn(self, line, fails=False):
+        """What the command prints; with `fails` it must fail, and its error is returned too."""
+        done = subprocess.run([TARN, *shlex.split(line)], env=self.variables(),
                               stdin=subprocess.DEVNULL, capture_output=True, text=True,
                               timeout=2 * PATIENCE_S, check=False)
         assert (done.returncode != 0) == fails, f"tarn {line}: {done.stdout}{done.stderr}"

@@ -133,8 +133,9 @@ class History:
                     file_size_in_bytes=os.path.getsize(self.site.store.path(file))))
         self.disputed.add(file)
         before = sorted(table.scan().to_arrow()["id"].to_pylist())
-        self.site.tarn(f"table compact shop.{model.name} --warehouse {model.warehouse} "
-                       "-p min-input-files=2")
+        with self.site.worker():
+            self.site.tarn(f"table compact shop.{model.name} --warehouse {model.warehouse} "
+                           "-p min-input-files=2")
         self.note(model, table.refresh())
         assert file in model.files()
         assert sorted(table.scan().to_arrow()["id"].to_pylist()) == before

@@ -113,6 +113,25 @@ static status may_end_any_forbid(struct access_context *access, const struct cha
     return access__manages(access, STR(""), PRIVILEGE_GRANT, out);
 }
 
+/* Whoever has rebuilt a table owns it, and must not gain the right to lift its forbids by that. */
+static status check_inherited(struct access_context *access, const struct access_object *object,
+                              struct str subject, const struct statement *lifted)
+{
+    struct access_held held;
+    uint32_t inherited = 0;
+    TRY(access__grants_inherited(access, object, subject, &inherited));
+    if ((inherited & lifted->privileges) == 0 || object->depth < 2)
+        return OK;
+    const struct access_object above = access__above(object, object->depth - 1);
+    TRY(access_held(access, &above, &held));
+    if ((held.privileges & PRIVILEGE_GRANT) != 0)
+        return OK;
+    access->was_refused = true;
+    return FAIL(access->catalog.diag, DENIED,
+                "This forbid was inherited from an earlier object, so lifting it needs the "
+                "privilege grant on the namespace or warehouse above");
+}
+
 static status change_statement(struct access_context *access, const struct change *change)
 {
     struct access_object object;
@@ -127,6 +146,8 @@ static status change_statement(struct access_context *access, const struct chang
     TRY(read_statement(change, object.kind, access->catalog.diag, &statement));
     if (!is_allowed)
         TRY(access__need_to_change(access, &object, &statement));
+    if (!is_allowed && !change->adds && change->forbids)
+        TRY(check_inherited(access, &object, subject, &statement));
     if (!change->adds)
         return access__grants_remove(access, &object, subject, &statement);
     TRY(access_role_must_exist(access, subject));

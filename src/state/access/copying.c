@@ -6,7 +6,7 @@
 
 #include "base/property.h"
 #include "state/access/requests.h"
-#include "state/access/rows.h"
+#include "state/access/restrictions.h"
 #include "state/catalog/ident.h"
 
 status access_copy_target_read(const struct json *input, struct arena *arena, struct diag *diag,
@@ -39,6 +39,30 @@ static status need(struct access_context *access, const struct access_object *ob
     return (held.privileges & one) != 0 ? OK : access_need(access, object, one);
 }
 
+/* 0: none; 1: by the store's own keys; 2: by a key service. */
+static int encryption_of(const struct catalog_warehouse *warehouse)
+{
+    struct str sse = json_str_or(warehouse->storage, "sse", STR("none"));
+    return !str_is(sse, "none") + str_starts(sse, STR("aws:kms"));
+}
+
+/* Forbids and policies follow a new copy. What cannot follow needs the privilege to give it up. */
+static status check_losses(struct access_context *access, const struct access_object *source,
+                           const struct access_object *target)
+{
+    const struct access_object warehouse = access_warehouse_of(source->warehouse);
+    bool opens_wider = false;
+    if (!access->is_enforced || !source->exists)
+        return OK;
+    if (encryption_of(target->warehouse) < encryption_of(source->warehouse))
+        TRY(access_need_for(access, &warehouse, PRIVILEGE_OWN, "",
+                            "gives up the encryption of the table's files"));
+    TRY(restrictions_open_wider(access, source, target, &opens_wider));
+    return opens_wider ? access_need_for(access, source, PRIVILEGE_GRANT, "",
+                                         "puts the rows where further users may read them")
+                       : OK;
+}
+
 status access_check_copy_target(struct access_context *access, const struct json *input,
                                 const struct access_object *source)
 {
@@ -64,5 +88,6 @@ status access_check_copy_target(struct access_context *access, const struct json
     }
     struct access_object above = access__above(&object, object.depth - object.exists);
     TRY(need(access, &above, PRIVILEGE_CREATE));
+    TRY(check_losses(access, source, &object));
     return access_check_location(access, &object, json_get(input, "to-location"));
 }

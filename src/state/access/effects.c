@@ -10,7 +10,6 @@
 
 static const char below_window[] = "goes below the history window";
 
-/* `effect` is a word of docs/reference/audit-records.md; empty: the operation says it. */
 static void note(struct access_context *access, const char *effect, const char *deed)
 {
     struct str detail = access->detail;
@@ -29,7 +28,7 @@ void access_note_below_window(struct access_context *access)
     note(access, "", below_window);
 }
 
-static status need_for(struct access_context *access, const struct access_object *object,
+status access_need_for(struct access_context *access, const struct access_object *object,
                        uint32_t set, const char *effect, const char *deed)
 {
     note(access, effect, deed);
@@ -84,7 +83,7 @@ status access_check_property(struct access_context *access, const struct access_
         if (str_is(name, "gc.enabled") && (property_flag(properties, "gc.enabled", true) ||
                                            (json_as_str(value, &text) && !property_is_true(text))))
             return OK;
-        return need_for(access, table, rules[i].set, rules[i].effect, rules[i].deed);
+        return access_need_for(access, table, rules[i].set, rules[i].effect, rules[i].deed);
     }
     return OK;
 }
@@ -124,8 +123,8 @@ status access_check_schema(struct access_context *access, const struct access_ob
     int32_t chosen = column_id(context->arena, wanted, name);
     if ((added == 0 || added == before) && (chosen == 0 || chosen == before))
         return OK;
-    return need_for(access, table, PRIVILEGE_WRITE, "remove-rows",
-                    "gives the name in data-expire.field to another column");
+    return access_need_for(access, table, PRIVILEGE_WRITE, "remove-rows",
+                           "gives the name in data-expire.field to another column");
 }
 
 status access_check_drop(struct access_context *access, const struct access_object *object,
@@ -141,15 +140,15 @@ status access_check_drop(struct access_context *access, const struct access_obje
     if (!access->is_enforced || object->depth < 2)
         return OK;
     if (request->below_window)
-        TRY(need_for(access, &warehouse, PRIVILEGE_OWN, "", below_window));
+        TRY(access_need_for(access, &warehouse, PRIVILEGE_OWN, "", below_window));
     if (!request->force)
         return OK;
     TRY(catalog_is_protected(&access->catalog, object->warehouse->name, kind, &object->ident,
                              &is_protected));
     if (is_protected)
-        TRY(need_for(access, object, PRIVILEGE_ALTER, "", "ends a protection"));
+        TRY(access_need_for(access, object, PRIVILEGE_ALTER, "", "ends a protection"));
     if (object->warehouse->undrop_ms <= catalog_window_ms(object->warehouse) ||
         (request->op != CATALOG_TABLE_DROP && request->op != CATALOG_VIEW_DROP))
         return OK;
-    return need_for(access, &warehouse, PRIVILEGE_OWN, "", "skips the time for an undrop");
+    return access_need_for(access, &warehouse, PRIVILEGE_OWN, "", "skips the time for an undrop");
 }

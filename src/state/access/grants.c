@@ -3,7 +3,7 @@
  * grants.c - writes the rows of grants, and keeps them with their objects.
  *
  * G1  A row belongs to the id of its object, so a rename loses no grant, and a new object with an
- *     old name gets none.
+ *     old name gets none. It does get the forbids (restrictions.h).
  * G2  While an object has a name and a subject has a grant on it, there is a row `A` for the
  *     warehouse and for each namespace above it. So one read tells whether the subject has a grant
  *     inside a namespace.
@@ -110,8 +110,10 @@ status access__grants_add(struct access_context *access, const struct access_obj
                     STATEMENTS_MAX);
     if (at == edit.count)
         edit.statements[edit.count++] = *statement;
-    else if ((statement->privileges & ~edit.statements[at].privileges) == 0)
+    else if ((statement->privileges & ~edit.statements[at].privileges) == 0 &&
+             statement->is_inherited <= edit.statements[at].is_inherited)
         return OK;
+    edit.statements[at].is_inherited |= statement->is_inherited;
     edit.statements[at].privileges |= statement->privileges;
     return edit_store(access, object, subject, &edit);
 }
@@ -134,6 +136,17 @@ status access__grants_remove(struct access_context *access, const struct access_
     }
     edit.count = kept;
     return has_changed ? edit_store(access, object, subject, &edit) : OK;
+}
+
+status access__grants_inherited(struct access_context *access, const struct access_object *object,
+                                struct str subject, uint32_t *out)
+{
+    struct edit edit;
+    *out = 0;
+    TRY(edit_open(access, object, subject, &edit));
+    for (size_t i = 0; i < edit.count; i++)
+        *out |= edit.statements[i].is_inherited ? edit.statements[i].privileges : 0;
+    return OK;
 }
 
 /* --- grants follow their objects --- */

@@ -18,6 +18,7 @@ status access_role_create(struct access_context *access, struct str role);
 status access_role_drop(struct access_context *access, struct str role);
 status access_role_set_member(struct access_context *access, struct str role, struct str subject,
                               bool is_member);
+status access_role_exists(struct access_context *access, struct str role, bool *out);
 /* NOT_FOUND: the subject is a role that does not exist, or one of a tenant that the caller does not
  * see. */
 status access_role_must_exist(struct access_context *access, struct str subject);

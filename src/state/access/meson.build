@@ -3,8 +3,9 @@ access_lib = static_library('access',
   'copying.c', 'effects.c',
   'decide.c', 'grants.c', 'grants_scan.c', 'key_range.c', 'keys_check.c',
   'mirror.c', 'mistakes.c', 'object.c', 'owner.c', 'past.c', 'policy.c', 'privileges.c',
-  'questions.c', 'roles.c', 'rows.c', 'rules.c', 'subjects.c', 'tenants.c', 'tokens.c',
-  'user_rows.c', 'users.c', 'users_keys.c', 'views.c', 'work.c',
+  'questions.c', 'restrictions.c', 'roles.c', 'rows.c', 'rules.c', 'subjects.c', 'succession.c',
+  'tenants.c', 'tokens.c',
+  'user_rows.c', 'users.c', 'users_keys.c', 'views.c', 'waiting.c', 'work.c',
   include_directories: src_inc, dependencies: [base_dep, kv_dep, catalog_dep, pipelines_dep])
 access_dep = declare_dependency(link_with: access_lib, include_directories: src_inc,
   dependencies: [base_dep, kv_dep, catalog_dep, pipelines_dep])

@@ -4,26 +4,9 @@
  */
 #include "state/access/mirror.h"
 
-#include "state/access/rows.h"
+#include "state/access/restrictions.h"
 #include "state/catalog/history/history.h"
-
-/* A statement without a subject says that a namespace is managed. */
-struct described {
-    struct str subject;
-    struct statement statement;
-};
-#define SAID(name, kind, member) FIELD(struct described, name, FIELD_##kind, member, 0)
-static const struct field described_items[] = {SAID("subject", TEXT, subject),
-                                               SAID("forbids", BOOL, statement.forbids),
-                                               SAID("grant-option", BOOL, statement.has_option),
-                                               SAID("privileges", U32, statement.privileges),
-                                               SAID("from-ms", U64, statement.condition.from_ms),
-                                               SAID("until-ms", U64, statement.condition.until_ms),
-                                               SAID("network", TEXT, statement.condition.network),
-                                               SAID("property", TEXT, statement.condition.property),
-                                               SAID("value", TEXT, statement.condition.value)};
-static const struct fields described_fields = {described_items, COUNTOF(described_items),
-                                               "a statement"};
+#include "state/catalog/rows.h"
 
 /* --- describing --- */
 
@@ -60,17 +43,17 @@ struct describing {
     bool has_begun;
 };
 
-static void write_one(struct describing *self, struct described one)
+static void write_one(struct describing *self, struct subject_statement one)
 {
     if (!self->has_begun)
         jw_put_array(self->w, "grants");
     self->has_begun = true;
-    fields_write(self->w, &described_fields, &one);
+    fields_write(self->w, &access__statement_fields, &one);
 }
 
 /* Roles may be members of roles. */
 static status write_forbid(struct access_context *access, struct describing *self,
-                           struct described forbid)
+                           struct subject_statement forbid)
 {
     struct buf reached;
     buf_init(&reached, access->catalog.arena, SIZE_MAX);
@@ -96,7 +79,7 @@ static status describe_row(struct access_context *access, void *user, struct str
                            struct str value)
 {
     struct describing *self = user;
-    struct described one = {.subject = subject};
+    struct subject_statement one = {.subject = subject};
     struct grant_row row;
     TRY(access__grant_open(value, access->catalog.diag, &row));
     if (subject.size == 0)
@@ -124,6 +107,25 @@ static status describe_above(struct access_context *access,
     return access__each(access, &prefix, describe_row, self);
 }
 
+static status describe_waiting(struct access_context *access, void *user, const struct json *row)
+{
+    static const char *const forbids[] = {"forbids", NULL};
+    struct describing *self = user;
+    const struct json *item;
+    jw_object(self->w);
+    (void)jw_members(self->w, row, forbids);
+    jw_put_array(self->w, "forbids");
+    for (struct json_iter iter = json_iter(json_get(row, "forbids"));
+         json_next(&iter, NULL, &item);) {
+        struct subject_statement one;
+        TRY(access__statement_read(access, item, &one));
+        TRY(write_forbid(access, self, one));
+    }
+    jw_end(self->w);
+    jw_end(self->w);
+    return OK;
+}
+
 status access_describe(struct access_context *access, const struct catalog_warehouse *warehouse,
                        uint64_t id, const struct buf *memberships, struct json_writer *w)
 {
@@ -136,6 +138,15 @@ status access_describe(struct access_context *access, const struct catalog_wareh
         TRY(describe_above(access, warehouse, &self));
     if (self.has_begun)
         jw_end(w);
+    key = key_in(warehouse->id, KEY_WAITING);
+    if (id == 0)
+        TRY(rows__any(&access->catalog, &key, &found));
+    if (found) {
+        self.has_begun = true;
+        jw_put_array(w, "waiting");
+        TRY(waiting_each(access, warehouse->id, describe_waiting, &self));
+        jw_end(w);
+    }
     key = key_object(warehouse->id, KEY_AUTHOR, id);
     TRY(kv_get(access->catalog.view, key_str(&key), access->catalog.diag, &author, &found));
     if (found)
@@ -161,11 +172,9 @@ static status follow_statement(struct access_context *access, const struct acces
                                const struct json *json)
 {
     struct catalog_context *context = &access->catalog;
-    struct described one = {.subject = STR("")};
+    struct subject_statement one;
     struct buf value;
-    TRY(fields_read(json, &described_fields, false, context->arena, context->diag, &one));
-    if (one.subject.size > SUBJECT_SIZE_MAX || str_find(one.subject, '\0') >= 0)
-        return FAIL(context->diag, INVALID, "the subject of a statement is not valid");
+    TRY(access__statement_read(access, json, &one));
     if (one.subject.size > 0)
         return access__grants_add(access, object, one.subject, &one.statement);
     struct key key = access__grant_key(object, STR(""));
@@ -185,6 +194,8 @@ status access_follow(struct access_context *access, const struct access_object *
     for (struct json_iter iter = json_iter(json_get(described, "grants"));
          json_next(&iter, NULL, &statement);)
         TRY(follow_statement(access, object, statement));
+    if (object->kind == ACCESS_WAREHOUSE)
+        return waiting_replace(access, object->warehouse->id, json_get(described, "waiting"));
     if (object->kind != ACCESS_VIEW)
         return OK;
     struct str author = json_text(described, "author");

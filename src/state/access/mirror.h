@@ -12,7 +12,7 @@
 /* Appends what access_describe needs to know about the members of roles. */
 status access_memberships(struct access_context *access, struct buf *out);
 /* Writes the members "grants" and "author" into an open object, if it has them. The id of the
- * warehouse itself is 0. */
+ * warehouse itself is 0, and it also gets the restrictions that wait on names. */
 status access_describe(struct access_context *access, const struct catalog_warehouse *warehouse,
                        uint64_t id, const struct buf *memberships, struct json_writer *w);
 /* Replaces the object's grants and author by those of such an object. INVALID. */

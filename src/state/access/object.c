@@ -191,6 +191,8 @@ void access__statement_write(struct json_writer *w, struct str subject,
     jw_key(w, "on");
     access__object_write(w, object);
     jw_put_bool(w, "grant-option", statement->has_option);
+    if (statement->is_inherited)
+        jw_put_bool(w, "inherited", true);
     if (!condition_is_empty(&statement->condition)) {
         jw_key(w, "condition");
         condition_write(w, &statement->condition);

@@ -53,7 +53,11 @@ status access_check_creation(struct access_context *access, const struct access_
 status access_check_location(struct access_context *access, const struct access_object *object,
                              const struct json *location);
 
-/* effects.c: checks the effect of a table property that is set, or removed (`value` NULL). */
+/* effects.c: as access_need. The refusal and the audit record say that the request does `deed`.
+ * `effect` is a word of docs/reference/audit-records.md; empty: the operation says it. */
+status access_need_for(struct access_context *access, const struct access_object *object,
+                       uint32_t set, const char *effect, const char *deed);
+/* Checks the effect of a table property that is set, or removed (`value` NULL). */
 status access_check_property(struct access_context *access, const struct access_object *table,
                              struct str name, const struct json *value);
 /* Checks the effect of the update add-schema or set-current-schema. */

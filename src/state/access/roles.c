@@ -39,14 +39,19 @@ status access_may_name(struct access_context *access, struct str subject, bool *
     return access_sees(access, &manager, out);
 }
 
+status access_role_exists(struct access_context *access, struct str role, bool *out)
+{
+    struct key key = key_of(role);
+    return access__exists(access, &key, out);
+}
+
 status access_role_must_exist(struct access_context *access, struct str subject)
 {
     bool exists = true;
     if (str_starts(subject, STR("role:"))) {
-        struct key key = key_of(subject);
         TRY(access_may_name(access, subject, &exists));
         if (exists)
-            TRY(access__exists(access, &key, &exists));
+            TRY(access_role_exists(access, subject, &exists));
     }
     return exists ? OK
                   : FAIL(access->catalog.diag, NOT_FOUND,

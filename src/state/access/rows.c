@@ -3,13 +3,13 @@
  * rows.c - the formats of grants and subjects. They are binary, since each request reads some.
  *
  * Grants: {format u8 = 1, kind u8, namespace varint, name, statements to the end}. A statement:
- * {flags u8 (1 forbids, 2 grant option), privileges varint, from varint, until varint, network,
- * property, value}. Subject: {format u8 = 1, places u8, roles to the end}. Every text is {size
- * varint, bytes}. state/kv/keys.h has the keys.
+ * {flags u8 (1 forbids, 2 grant option, 4 inherited), privileges varint, from varint, until varint,
+ * network, property, value}. Subject: {format u8 = 1, places u8, roles to the end}. Every text is
+ * {size varint, bytes}. state/kv/keys.h has the keys.
  */
 #include "state/access/rows.h"
 
-enum { FORMAT = 1, FORBIDS = 1, HAS_OPTION = 2 };
+enum { FORMAT = 1, FORBIDS = 1, HAS_OPTION = 2, INHERITED = 4 };
 
 bool access__grant_next(struct grant_row *row, struct statement *out)
 {
@@ -19,6 +19,7 @@ bool access__grant_next(struct grant_row *row, struct statement *out)
     uint8_t flags = cursor_u8(in);
     out->forbids = (flags & FORBIDS) != 0;
     out->has_option = (flags & HAS_OPTION) != 0;
+    out->is_inherited = (flags & INHERITED) != 0;
     out->privileges = (uint32_t)cursor_varint(in);
     out->condition.from_ms = cursor_varint(in);
     out->condition.until_ms = cursor_varint(in);
@@ -58,7 +59,8 @@ void access__grant_write(struct buf *out, const struct access_object *object,
     buf_varint(out, object->depth < 2 ? 0 : object->path[object->depth - (is_leaf ? 2 : 1)]);
     buf_text(out, is_leaf ? object->ident.name : STR(""));
     for (const struct statement *one = statements; one < statements + count; one++) {
-        buf_byte(out, (char)((one->forbids ? FORBIDS : 0) | (one->has_option ? HAS_OPTION : 0)));
+        buf_byte(out, (char)((one->forbids ? FORBIDS : 0) | (one->has_option ? HAS_OPTION : 0) |
+                             (one->is_inherited ? INHERITED : 0)));
         buf_varint(out, one->privileges);
         buf_varint(out, one->condition.from_ms);
         buf_varint(out, one->condition.until_ms);
@@ -66,6 +68,31 @@ void access__grant_write(struct buf *out, const struct access_object *object,
         buf_text(out, one->condition.property);
         buf_text(out, one->condition.value);
     }
+}
+
+#define SAID(name, kind, member) FIELD(struct subject_statement, name, FIELD_##kind, member, 0)
+static const struct field statement_items[] = {SAID("subject", TEXT, subject),
+                                               SAID("forbids", BOOL, statement.forbids),
+                                               SAID("grant-option", BOOL, statement.has_option),
+                                               SAID("privileges", U32, statement.privileges),
+                                               SAID("from-ms", U64, statement.condition.from_ms),
+                                               SAID("until-ms", U64, statement.condition.until_ms),
+                                               SAID("network", TEXT, statement.condition.network),
+                                               SAID("property", TEXT, statement.condition.property),
+                                               SAID("value", TEXT, statement.condition.value),
+                                               SAID("inherited", BOOL, statement.is_inherited)};
+const struct fields access__statement_fields = {statement_items, COUNTOF(statement_items),
+                                                "a statement"};
+
+status access__statement_read(struct access_context *access, const struct json *json,
+                              struct subject_statement *out)
+{
+    struct catalog_context *context = &access->catalog;
+    *out = (struct subject_statement){.subject = STR("")};
+    TRY(fields_read(json, &access__statement_fields, false, context->arena, context->diag, out));
+    if (out->subject.size > SUBJECT_SIZE_MAX || str_find(out->subject, '\0') >= 0)
+        return FAIL(context->diag, INVALID, "the subject of a statement is not valid");
+    return OK;
 }
 
 struct key access__grant_key(const struct access_object *object, struct str subject)

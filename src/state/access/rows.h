@@ -3,6 +3,7 @@
 /*
  * rows.h - grants and subjects as rows; for the files of this folder. rows.c has the formats.
  */
+#include "base/fields.h"
 #include "state/access/access.h"
 #include "state/access/condition.h"
 #include "state/kv/keys.h"
@@ -18,7 +19,19 @@ struct statement {
     bool has_option;
     uint32_t privileges;
     struct condition condition;
+    bool is_inherited; /* a forbid that the object has from another one (restrictions.h) */
 };
+
+/* A statement as JSON, for other rows and other clusters. One without a subject says that a
+ * namespace is managed. */
+struct subject_statement {
+    struct str subject;
+    struct statement statement;
+};
+extern const struct fields access__statement_fields;
+/* INVALID. */
+status access__statement_read(struct access_context *access, const struct json *json,
+                              struct subject_statement *out);
 
 /* The statements of one subject on one object. The row borrows from its value. */
 struct grant_row {
@@ -203,6 +216,9 @@ status access__grants_add(struct access_context *access, const struct access_obj
 /* Removes the privileges of `statement` from those with the same effect, under all conditions. */
 status access__grants_remove(struct access_context *access, const struct access_object *object,
                              struct str subject, const struct statement *statement);
+/* The privileges of the subject's inherited forbids on the object. */
+status access__grants_inherited(struct access_context *access, const struct access_object *object,
+                                struct str subject, uint32_t *out);
 /* Calls `visit` for each row of grants on the object and below it; with a subject only for its
  * rows. A managed namespace has a row without subject and statements. `on->exists` is false for an
  * object that was dropped. The arguments are valid during the call. */

@@ -4,6 +4,7 @@
  */
 #include "state/command/command.h"
 
+#include "state/access/restrictions.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/mirror/mirror.h"
@@ -147,6 +148,8 @@ static status apply(struct command *command, struct command_context *context)
     if (command->fence.task != 0)
         TRY(note_maintenance(command, context));
     status applied = command->operation->apply(command, context);
+    if (is_ok(applied))
+        applied = restrictions_follow(&context->catalog, context->pipeline);
     if (is_ok(applied))
         applied = mirror_guard(&context->catalog, command->caller != NULL);
     return command->lock.lock.size == 0 ? applied : keep_lock(command, context, applied);

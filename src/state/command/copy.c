@@ -13,6 +13,7 @@
 
 #include "base/property.h"
 #include "state/access/copying.h"
+#include "state/access/restrictions.h"
 #include "state/access/work.h"
 #include "state/catalog/copy/copy.h"
 #include "state/catalog/ident.h"
@@ -175,9 +176,10 @@ static status find_object(struct copying *self, const struct side *side, struct 
     return access_find(&self->context->access, &warehouse, ACCESS_TABLE, &side->ident, out);
 }
 
-/* A moved table keeps its grants and forbids. A table with a new name belongs to the task's owner,
- * as one that this user has created. */
-static status give_grants(struct copying *self, const struct access_object *source, bool is_new)
+/* A moved table keeps its grants. A table with a new name belongs to the task's owner, as one that
+ * this user has created. */
+static status give_grants(struct copying *self, const struct access_object *source,
+                          const struct restrictions *restrictions, bool is_new)
 {
     struct access_context *access = &self->context->access;
     struct access_context owner = *access;
@@ -189,6 +191,7 @@ static status give_grants(struct copying *self, const struct access_object *sour
     access->effect = access_effect_of_work(&self->task.work);
     if (self->is_move)
         TRY(access_moved(access, source, &target));
+    TRY(restrictions_give(access, restrictions, &target, self->keeps_name));
     return is_new && !self->keeps_name && owner.user.size > 0 ? access_created(&owner, &target)
                                                               : OK;
 }
@@ -200,22 +203,21 @@ static status commit(struct copying *self, const struct copy_request *request)
         request->commit, .ends_mark = self->is_move, .takes_name = self->is_move,
         .arrived_ms = self->source.arrived_ms, .arrived_count = self->source.arrived_count};
     struct catalog_response response;
+    struct restrictions restrictions;
     struct access_object source;
     if (!str_eq(json_text(request->commit, "of"), self->source.uuid))
         return FAIL(catalog->diag, COMMIT_FAILED, "The source was replaced while it was copied");
     if (self->is_move && !str_eq(json_text(request->commit, "at"), self->source.metadata_location))
         return FAIL(catalog->diag, COMMIT_FAILED, "The source has changed while it was copied");
     TRY(find_object(self, &self->from, &source));
+    TRY(restrictions_of(&self->context->access, &source, true, &restrictions));
     if (self->is_move) {
         /* An undrop must not bring the hold back. */
         TRY(catalog_copy_hold(catalog, self->from.warehouse.id, self->source.id, 0));
         TRY(drop_source(self));
     }
     TRY(catalog_copy_commit(catalog, &self->to.warehouse, &self->to.ident, &copy, &response));
-    TRY(give_grants(self, &source, json_text(request->commit, "base").size == 0));
-    if (self->is_move && self->from.warehouse.id == self->to.warehouse.id)
-        TRY(catalog_copy_take_policies(catalog, self->to.warehouse.id, self->source.id,
-                                       response.object_id));
+    TRY(give_grants(self, &source, &restrictions, json_text(request->commit, "base").size == 0));
     self->command->commits = response.commits;
     self->command->commit_count = response.commit_count;
     return jobs_complete(&self->context->jobs, request->task, request->fence, request->result);

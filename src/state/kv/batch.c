@@ -42,6 +42,11 @@ struct kv_reader *kv_batch_reader(struct kv_batch *batch)
     return &batch->reader.reader;
 }
 
+struct kv_reader *kv_batch_base(struct kv_batch *batch)
+{
+    return batch->reader.base;
+}
+
 static struct row_node *new_node(struct kv_batch *batch, struct str key)
 {
     struct row_node *node = ARENA_NEW(batch->arena, struct row_node);

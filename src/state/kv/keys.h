@@ -40,6 +40,7 @@
  *   C <wh:u32> D <expiry_ms:u64> <id:u64>  dropped objects, by the time until which they are kept
  *   C <wh:u32> C <uuid>                   a table that was dropped without a purge (left_files.c)
  *   C <wh:u32> p <id:u64>                 a namespace, table or view that must not be dropped
+ *   C <wh:u32> 1 <kind:u8> <name>         restrictions that wait on a free name (access/waiting.c)
  *   C <wh:u32> g                         tables whose files are being deleted (hold.c)
  *   C <wh:u32> l <path>                   tables and views with this location (catalog/claims.c)
  *   C <wh:u32> L <id:u64> <path>          the locations of a table or view
@@ -178,6 +179,7 @@ enum key_kind {
     KEY_DROPPED_EXPIRY = 'D',
     KEY_LEFT_FILES = 'C',
     KEY_PROTECTED = 'p',
+    KEY_WAITING = '1',
     KEY_HOLD = 'g',
     KEY_CLAIM = 'l',
     KEY_CLAIM_OF = 'L',

@@ -99,6 +99,7 @@ struct kv_batch;
 status kv_batch_create(struct arena *arena, struct kv_reader *base, struct diag *diag,
                        struct kv_batch **out);
 struct kv_reader *kv_batch_reader(struct kv_batch *batch);
+struct kv_reader *kv_batch_base(struct kv_batch *batch);
 status kv_put(struct kv_batch *batch, struct str key, struct str value, struct diag *diag);
 status kv_put_borrowed(struct kv_batch *batch, struct str key, struct str value, struct diag *diag);
 status kv_delete(struct kv_batch *batch, struct str key, struct diag *diag);

@@ -171,6 +171,9 @@ status pipelines_rewind(struct pipelines_context *context, struct str name,
 status pipelines_get(struct pipelines_context *context, struct str name, struct pipelines_row *out);
 /* The names of all pipelines in their order, in the arena. */
 status pipelines_list(struct pipelines_context *context, struct str **out, size_t *out_count);
+/* Appends a struct str for each table that the pipeline has written to, or that it names. */
+status pipelines_table_names(struct pipelines_context *context,
+                             const struct pipelines_row *pipeline, struct buf *out);
 /* Ordered by topic and number, in the arena. */
 status pipelines_partitions(struct pipelines_context *context, const struct pipelines_row *pipeline,
                             struct pipelines_partition **out, size_t *out_count);

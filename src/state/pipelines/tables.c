@@ -242,6 +242,20 @@ status tables__list(struct pipelines_context *context, const struct pipelines_ro
     return OK;
 }
 
+status pipelines_table_names(struct pipelines_context *context,
+                             const struct pipelines_row *pipeline, struct buf *out)
+{
+    const struct pipeline_definition *definition = &pipeline->definition;
+    struct pipelines_change *tables;
+    size_t count;
+    TRY(tables__list(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        buf_append(out, &tables[i].table, sizeof(struct str));
+    if (count == 0 && pipeline_has_table(definition, definition->table))
+        buf_append(out, &definition->table, sizeof(struct str));
+    return buf_finish(out, "the tables of a pipeline", context->catalog->diag);
+}
+
 status tables__release(struct pipelines_context *context, const struct pipelines_row *pipeline,
                        struct pipelines_change *watched)
 {

@@ -5,6 +5,7 @@
 #include "server/api/manage/manage_internal.h"
 #include "server/auth/credentials.h"
 #include "state/access/manage.h"
+#include "state/access/restrictions.h"
 
 enum { AUDIT_PAGE_MAX = 1000 };
 
@@ -98,6 +99,16 @@ status manage__access_change(struct manage_call *call)
 status manage__grants(struct manage_call *call)
 {
     return access_list(call->access, call->body, &call->answer);
+}
+
+status manage__restrictions(struct manage_call *call)
+{
+    return waiting_list(call->access, call->body, &call->answer);
+}
+
+status manage__restriction_remove(struct manage_call *call)
+{
+    return waiting_remove(call->access, call->body);
 }
 
 status manage__explain(struct manage_call *call)

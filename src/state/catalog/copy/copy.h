@@ -88,7 +88,3 @@ status catalog_copy_hold(struct catalog_context *context, uint32_t warehouse, ui
 status catalog_copy_check_name(struct catalog_context *context,
                                const struct catalog_warehouse *warehouse,
                                const struct catalog_ident *ident, struct str source_uuid);
-/* Within one warehouse: the moved table gets the policies of the old one. Call it after the old
- * table has lost its name. */
-status catalog_copy_take_policies(struct catalog_context *context, uint32_t warehouse,
-                                  uint64_t old_table, uint64_t new_table);

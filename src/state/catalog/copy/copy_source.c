@@ -66,12 +66,6 @@ status copy__check_hold(struct table_edit *edit)
     return OK;
 }
 
-status catalog_copy_take_policies(struct catalog_context *context, uint32_t warehouse,
-                                  uint64_t old_table, uint64_t new_table)
-{
-    return policy__move(context, warehouse, old_table, new_table);
-}
-
 /* --- the mark --- */
 
 status copy__end_mark(struct table_edit *edit)

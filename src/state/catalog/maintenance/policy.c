@@ -350,6 +350,16 @@ status catalog_policy_detach(struct catalog_context *context, struct str warehou
     return kv_delete(context->batch, key_str(&key), context->diag);
 }
 
+status policy__attach(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                      const struct catalog_ident *ident, const struct policy_owner *owner,
+                      uint64_t id, const struct catalog_ident *table)
+{
+    struct catalog_policy policy;
+    TRY(catalog_policy_get(context, warehouse->name, ident, &policy));
+    struct key key = attached_key(warehouse->id, id, policy.type);
+    return put_attached(context, key_str(&key), &policy, owner, table);
+}
+
 status policy__move(struct catalog_context *context, uint32_t warehouse, uint64_t from, uint64_t to)
 {
     for (int type = 0; type < POLICY_TYPES; type++) {

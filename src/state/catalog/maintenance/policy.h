@@ -108,6 +108,11 @@ status catalog_policy_applicable(struct catalog_context *context, struct str war
 /* The same for a table whose id is known. out[type].name is empty if there is none of this type. */
 status policy__of_table(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                         uint64_t namespace_id, struct catalog_policy out[POLICY_TYPES]);
+/* Attaches the policy to an id, in place of any other of its type. `table` is the name of that
+ * table, or NULL for a namespace. */
+status policy__attach(struct catalog_context *context, const struct catalog_warehouse *warehouse,
+                      const struct catalog_ident *ident, const struct policy_owner *owner,
+                      uint64_t id, const struct catalog_ident *table);
 /* Attaches the policies of one table to another table instead, which takes its place. */
 status policy__move(struct catalog_context *context, uint32_t warehouse, uint64_t from,
                     uint64_t to);

@@ -151,6 +151,29 @@ struct retention retention_of_properties(const struct json *properties, int64_t 
     return made;
 }
 
+static status read_alone(struct catalog_context *context, const struct catalog_policy *policy,
+                         struct retention *out)
+{
+    const struct json *content = NULL;
+    *out = (struct retention){.delta_ms = -1};
+    TRY(read_policy(context, policy, policy->type, &out->snapshots, &content));
+    read_numbers(NULL, json_get(content, "config"), out);
+    read_orphan_age(content, out);
+    return OK;
+}
+
+status retention_keeps_as_much(struct catalog_context *context, const struct catalog_policy *one,
+                               const struct catalog_policy *other, bool *out)
+{
+    struct retention a, b;
+    TRY(read_alone(context, one, &a));
+    TRY(read_alone(context, other, &b));
+    *out = a.snapshots.keeps_all ||
+           (!b.snapshots.keeps_all && a.age_ms >= b.age_ms && a.keep >= b.keep &&
+            a.ref_age_ms >= b.ref_age_ms && a.orphan_age_ms >= b.orphan_age_ms);
+    return OK;
+}
+
 status retention_of(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                     uint64_t namespace_id, struct retention *out)
 {

@@ -65,6 +65,9 @@ status retention_of(struct catalog_context *context, uint32_t warehouse, uint64_
 /* The same by the table's name. NO_SUCH_TABLE and so on. */
 status retention_named(struct catalog_context *context, struct str warehouse,
                        const struct catalog_ident *ident, struct retention *out);
+/* Whether one policy keeps all that another keeps. Both are for an expiry, or both for orphans. */
+status retention_keeps_as_much(struct catalog_context *context, const struct catalog_policy *one,
+                               const struct catalog_policy *other, bool *out);
 /* For a client, which sees the properties of a table but not its policies. */
 struct retention retention_of_properties(const struct json *properties, int64_t now_ms);
 

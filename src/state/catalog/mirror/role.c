@@ -86,6 +86,7 @@ static bool is_guarded(const struct kv_write *write, bool is_of_client)
     case KEY_POLICY:
     case KEY_POLICY_ON:
     case KEY_PROTECTED:
+    case KEY_WAITING:
     case KEY_GRANTS: return is_of_client;
     default: return false;
     }

@@ -52,6 +52,7 @@ status mirror_digest(struct catalog_context *context, uint32_t warehouse, uint64
         TRY(digest_rows(context, key_in(warehouse, own[i]), true, earlier_bound, out));
     for (size_t i = 0; i < COUNTOF(shared); i++)
         TRY(digest_rows(context, key_access(shared[i]), false, earlier_bound, out));
+    TRY(digest_rows(context, key_in(warehouse, KEY_WAITING), false, earlier_bound, out));
     return digest_rows(context, key_in(warehouse, KEY_TENANT), false, earlier_bound, out);
 }
 

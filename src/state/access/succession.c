@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * succession.c - finds the objects that succeed others, by the rows that a command has written. So
+ * it does not matter which API, restore or task has changed a name.
+ *
+ * S1  An object that gives up a name leaves its restrictions there, and the next one takes them.
+ * S2  A table that is renamed into another namespace keeps what it had from the old one.
+ * S3  A pipeline's rejected table has messages of all its tables, so it gets their restrictions:
+ *     when it is created, when the pipeline gets another table, and when a table gets a new one.
+ */
+#include "state/access/restrictions.h"
+#include "state/catalog/ident.h"
+#include "state/catalog/rows.h"
+#include "state/kv/cluster_version.h"
+#include "state/pipelines/pipelines.h"
+
+/* A row of a name that has another id than before the command. An id of 0 means no row. */
+struct renaming {
+    uint32_t warehouse;
+    enum access_kind kind;
+    uint64_t parent;
+    struct str name;
+    uint64_t before, after;
+};
+
+/* A reason for S3: the id of a table with a new restriction, or 0 for all tables. */
+struct concern {
+    uint32_t warehouse;
+    uint64_t id;
+};
+
+struct following {
+    struct access_context now, before;
+    const struct pipelines_writer *writer; /* of the command; may be NULL */
+    struct buf renamings, concerns;
+    struct catalog_warehouse warehouse; /* the one that was needed last */
+};
+
+/* --- the writes of the command --- */
+
+static status read_name(struct catalog_context *catalog, struct str row, struct renaming *out,
+                        uint64_t *out_id)
+{
+    const struct json *json = NULL;
+    TRY(rows__parse(catalog, row, &json));
+    TRY(TEXT_COPY(catalog->arena, out->name, json_text(json, "name"), catalog->diag));
+    return rows__u64(catalog, json, "id", out_id);
+}
+
+static status note_name(struct following *self, const struct kv_write *write, enum access_kind kind)
+{
+    struct catalog_context *catalog = &self->before.catalog;
+    struct renaming renaming = {key_read_u32(write->key, 1), kind,
+                                key_read_u64(write->key, KEY_IN_SIZE)};
+    struct str row;
+    bool found = false;
+    TRY(kv_get(catalog->view, write->key, catalog->diag, &row, &found));
+    if (found)
+        TRY(read_name(catalog, row, &renaming, &renaming.before));
+    if (!write->is_delete)
+        TRY(read_name(catalog, write->value, &renaming, &renaming.after));
+    if (renaming.before != renaming.after)
+        buf_append(&self->renamings, &renaming, sizeof(renaming));
+    return OK;
+}
+
+static void note_concern(struct following *self, const struct kv_write *write, bool is_for_all)
+{
+    const struct concern concern = {key_read_u32(write->key, 1),
+                                    is_for_all ? 0 : key_read_u64(write->key, KEY_IN_SIZE)};
+    if (concern.id != 0 || is_for_all)
+        buf_append(&self->concerns, &concern, sizeof(concern));
+}
+
+static status note_forbids(struct following *self, const struct kv_write *write)
+{
+    struct grant_row row;
+    TRY(access__grant_open(write->value, self->now.catalog.diag, &row));
+    for (struct statement statement; access__grant_next(&row, &statement);)
+        if (statement.forbids &&
+            (row.kind == ACCESS_TABLE || statement.condition.property.size > 0))
+            note_concern(self, write, row.kind != ACCESS_TABLE);
+    return OK;
+}
+
+static bool marks_table(const struct kv_write *write)
+{
+    static const char mark[] = "\"access.";
+    return write->key.size == KEY_OBJECT_SIZE + 1 &&
+           write->key.data[KEY_OBJECT_SIZE] == PART_PROPERTIES &&
+           memmem(write->value.data, write->value.size, mark, sizeof(mark) - 1) != NULL;
+}
+
+static status note_write(struct following *self, const struct kv_write *write)
+{
+    struct catalog_context *before = &self->before.catalog;
+    char kind = write->key.data[KEY_IN_SIZE - 1];
+    struct str row;
+    bool is_known = true;
+    if (kind == KEY_TABLE_NAME || kind == KEY_HIVE_NAME)
+        return note_name(self, write, ACCESS_TABLE);
+    if (kind == KEY_VIEW_NAME || kind == KEY_NAMESPACE)
+        return note_name(self, write, kind == KEY_NAMESPACE ? ACCESS_NAMESPACE : ACCESS_VIEW);
+    if (write->is_delete)
+        return OK;
+    if (kind == KEY_GRANTS)
+        return note_forbids(self, write);
+    if (kind == KEY_POLICY_ON || kind == KEY_PROTECTED || (kind == KEY_TABLE && marks_table(write)))
+        note_concern(self, write, false);
+    if (kind == KEY_PIPELINE_TABLE && self->writer != NULL)
+        TRY(kv_get(before->view, write->key, before->diag, &row, &is_known));
+    if (!is_known)
+        note_concern(self, write, true);
+    return OK;
+}
+
+/* --- names (S1, S2) --- */
+
+static status find_warehouse(struct following *self, uint32_t id, struct access_object *out)
+{
+    if (self->warehouse.id != id)
+        TRY(catalog_warehouse_by_id(&self->now.catalog, id, &self->warehouse));
+    *out = access_warehouse_of(&self->warehouse);
+    return OK;
+}
+
+static status ident_of(struct access_context *access, const struct renaming *renaming,
+                       struct catalog_ident *out)
+{
+    bool is_namespace = renaming->kind == ACCESS_NAMESPACE, found = false;
+    uint64_t own = access->catalog.batch == NULL ? renaming->before : renaming->after;
+    *out = (struct catalog_ident){.name = is_namespace ? STR("") : renaming->name};
+    TRY(catalog_namespace_of(&access->catalog, renaming->warehouse,
+                             is_namespace ? own : renaming->parent, out, &found));
+    return found ? OK : FAIL(access->catalog.diag, CORRUPT, "a name has no namespace");
+}
+
+/* `access` is the state before the command, or that after it. */
+static status find_object(struct following *self, struct access_context *access,
+                          const struct renaming *renaming, struct access_object *out)
+{
+    struct access_object warehouse;
+    struct catalog_ident ident;
+    TRY(find_warehouse(self, renaming->warehouse, &warehouse));
+    TRY(ident_of(access, renaming, &ident));
+    return access_find(access, &warehouse, renaming->kind, &ident, out);
+}
+
+static status leave_name(struct following *self, const struct renaming *renaming)
+{
+    struct restrictions restrictions;
+    struct access_object object;
+    TRY(find_object(self, &self->before, renaming, &object));
+    TRY(restrictions_of(&self->before, &object, false, &restrictions));
+    return restrictions_are_empty(&restrictions) ? OK
+                                                 : waiting_put(&self->now, &object, &restrictions);
+}
+
+/* The name that the object had before the command, or the object that had its name. */
+static const struct renaming *find_earlier(const struct following *self,
+                                           const struct renaming *renaming, bool by_name)
+{
+    for (size_t i = 0; i < BUF_COUNT(self->renamings, struct renaming); i++) {
+        const struct renaming *each = &BUF_ITEMS(self->renamings, struct renaming)[i];
+        if (each->warehouse == renaming->warehouse && each->before != 0 &&
+            (by_name ? each->parent == renaming->parent && str_eq(each->name, renaming->name)
+                     : each->before == renaming->after))
+            return each;
+    }
+    return NULL;
+}
+
+/* Only the table's writers can encrypt its files. A table that comes back stays as it was. */
+static status check_encryption(struct following *self, const struct restrictions *waiting,
+                               const struct access_object *table, bool is_renamed)
+{
+    struct catalog_context *catalog = &self->now.catalog;
+    struct key header =
+        key_part(table->warehouse->id, KEY_TABLE, table->path[table->depth - 1], PART_HEADER);
+    struct restrictions own;
+    bool is_old = false;
+    if (waiting->encryption_key.size == 0 || table->kind != ACCESS_TABLE || catalog->renews_schemas)
+        return OK;
+    TRY(access__exists(&self->before, &header, &is_old));
+    TRY(restrictions_of(&self->now, table, false, &own));
+    if (own.encryption_key.size > 0 || (is_old && !is_renamed))
+        return OK;
+    return FAIL(catalog->diag, ILLEGAL_ARGUMENT,
+                "The last table with the name %.*s was encrypted, and this one is not. Give it the "
+                "property encryption.key-id, or ask an owner of the namespace to run `tarn "
+                "restriction rm`",
+                STR_ARG(str_cut(table->ident.name, 200)));
+}
+
+static status take_name(struct following *self, const struct renaming *renaming)
+{
+    const struct renaming *origin = find_earlier(self, renaming, false);
+    bool has_moved = origin != NULL && origin->parent != renaming->parent, has_waiting = false;
+    struct access_object object, earlier;
+    struct restrictions restrictions;
+    struct catalog_ident ident;
+    TRY(ident_of(&self->now, renaming, &ident));
+    TRY(waiting_exists(&self->now.catalog, renaming->warehouse, renaming->kind == ACCESS_NAMESPACE,
+                       &ident, &has_waiting));
+    if (!has_waiting && !has_moved)
+        return OK;
+    TRY(find_object(self, &self->now, renaming, &object));
+    if (has_moved) {
+        TRY(find_object(self, &self->before, origin, &earlier));
+        TRY(restrictions_of(&self->before, &earlier, true, &restrictions));
+        TRY(restrictions_give(&self->now, &restrictions, &object, true));
+    }
+    TRY(waiting_take(&self->now, &object, &restrictions));
+    TRY(check_encryption(self, &restrictions, &object, origin != NULL));
+    /* A registration, an adoption or a move that replaces a table has moved its grants too. */
+    bool is_same = restrictions.id == renaming->after || find_earlier(self, renaming, true) != NULL;
+    return restrictions_give(&self->now, &restrictions, &object, is_same);
+}
+
+/* --- rejected tables (S3) --- */
+
+static bool is_concerned(const struct following *self, const struct access_object *table)
+{
+    for (size_t i = 0; i < BUF_COUNT(self->concerns, struct concern); i++) {
+        const struct concern *each = &BUF_ITEMS(self->concerns, struct concern)[i];
+        if (each->warehouse == table->warehouse->id &&
+            (each->id == 0 || each->id == table->path[table->depth - 1]))
+            return true;
+    }
+    return false;
+}
+
+/* The restrictions of a table that is not there yet wait on its name. */
+static status guard_rejected(struct following *self, struct pipelines_context *context,
+                             const struct pipelines_row *pipeline)
+{
+    struct access_context *access = &self->now;
+    const struct access_object warehouse = access_warehouse_of(&context->warehouse);
+    struct catalog_ident ident = {.name = pipeline->definition.rejected_table};
+    struct access_object rejected, table;
+    struct restrictions restrictions;
+    struct buf names = rows__buf(&access->catalog);
+    TRY(catalog_levels_read(pipeline->definition.namespace, "a namespace", access->catalog.arena,
+                            access->catalog.diag, &ident));
+    TRY(access_find(access, &warehouse, ACCESS_TABLE, &ident, &rejected));
+    if (!rejected.exists)
+        return OK;
+    TRY(pipelines_table_names(context, pipeline, &names));
+    for (size_t i = 0; i < BUF_COUNT(names, struct str); i++) {
+        ident.name = BUF_ITEMS(names, struct str)[i];
+        TRY(access_find(access, &warehouse, ACCESS_TABLE, &ident, &table));
+        if (!is_concerned(self, &table))
+            continue;
+        TRY(table.exists ? restrictions_of(access, &table, false, &restrictions)
+                         : waiting_get(access, &table, &restrictions));
+        TRY(restrictions_give(access, &restrictions, &rejected, false));
+    }
+    return OK;
+}
+
+static status guard_all_rejected(struct following *self, uint32_t warehouse)
+{
+    struct pipelines_context context = {&self->now.catalog};
+    struct key prefix = key_in(warehouse, KEY_PIPELINE);
+    struct pipelines_row pipeline;
+    struct str *names = NULL;
+    size_t count = 0;
+    bool has_any = false;
+    TRY(rows__any(context.catalog, &prefix, &has_any));
+    if (!has_any)
+        return OK;
+    TRY(catalog_warehouse_by_id(context.catalog, warehouse, &context.warehouse));
+    if (self->writer != NULL)
+        return guard_rejected(self, &context, &self->writer->pipeline);
+    TRY(pipelines_list(&context, &names, &count));
+    for (size_t i = 0; i < count; i++) {
+        TRY(pipelines_get(&context, names[i], &pipeline));
+        TRY(guard_rejected(self, &context, &pipeline));
+    }
+    return OK;
+}
+
+/* --- the whole --- */
+
+static status follow(struct following *self)
+{
+    const struct renaming *renamings = BUF_ITEMS(self->renamings, struct renaming);
+    size_t count = BUF_COUNT(self->renamings, struct renaming);
+    for (size_t i = 0; i < count; i++)
+        if (renamings[i].before != 0)
+            TRY(leave_name(self, &renamings[i]));
+    for (size_t i = 0; i < count; i++)
+        if (renamings[i].after != 0)
+            TRY(take_name(self, &renamings[i]));
+    if (self->writer != NULL && count > 0)
+        buf_append(&self->concerns, &(struct concern){renamings->warehouse},
+                   sizeof(struct concern));
+    TRY(buf_finish(&self->concerns, "the changed tables", self->now.catalog.diag));
+    const struct concern *concerns = BUF_ITEMS(self->concerns, struct concern);
+    for (size_t i = 0; i < BUF_COUNT(self->concerns, struct concern); i++)
+        if (i == 0 || concerns[i].warehouse != concerns[i - 1].warehouse)
+            TRY(guard_all_rejected(self, concerns[i].warehouse));
+    return OK;
+}
+
+status restrictions_follow(struct catalog_context *catalog, const struct pipelines_writer *writer)
+{
+    struct kv_batch_iter iter = kv_batch_writes(catalog->batch);
+    struct following self = {
+        {*catalog}, {*catalog}, writer, rows__buf(catalog), rows__buf(catalog)};
+    bool can_store = false;
+    self.now.catalog.view = kv_batch_reader(catalog->batch);
+    self.before.catalog.view = kv_batch_base(catalog->batch);
+    self.before.catalog.batch = NULL;
+    for (struct kv_write write; !catalog->is_replica && kv_batch_next(&iter, &write);)
+        if (write.key.size >= KEY_OBJECT_SIZE && write.key.data[0] == 'C')
+            TRY(note_write(&self, &write));
+    TRY(buf_finish(&self.renamings, "the changed names", catalog->diag));
+    if (self.renamings.size > 0 || self.concerns.size > 0)
+        TRY(cluster_version_reached(self.now.catalog.view, CLUSTER_VERSION_0_5_1, catalog->diag,
+                                    &can_store));
+    return can_store ? follow(&self) : OK;
+}
