@@ -29,6 +29,8 @@ PLACE = pa.struct([("zip", pa.int64())])
 DISPUTES = {
     "capitals": (pa.string(), pa.table({"V": ["x"]}), "--as", "x"),
     "nested": (PLACE, pa.table({"v": [{"ZIP": 7}]}), "--as", {"zip": 7}),
+    "empty": (pa.list_(pa.int64()), pa.table({"V": pa.array([[]], pa.list_(pa.int64()))}), "--as",
+              []),
     "extra": (pa.string(), pa.table({"v": ["x"], "-it's $HOME": [1]}), "--discard", "x"),
     "mixed": (pa.string(), pa.table([["x"], [1]], schema=pa.schema([
         pa.field("v", pa.string(), metadata={"PARQUET:field_id": "1"}), ("w", pa.int64())])),

@@ -58,14 +58,16 @@ static bool *found_flag(const struct walk *walk, const struct schema_field *fiel
 
 /* --- a column that is no field (F2) --- */
 
+/* A footer counts an empty list, or a struct of nulls, as a null. But these are values. */
 static bool has_values(const struct parquet_file *file, const struct parquet_node *node)
 {
-    for (size_t column = node->first_column; column < node->column_end; column++)
-        for (size_t group = 0; group < file->row_group_count; group++) {
-            struct parquet_chunk chunk = parquet_chunk(file, group, column);
-            if (chunk.nulls != chunk.values)
-                return true;
-        }
+    if (node->kind != PARQUET_LEAF || node->is_repeated)
+        return file->rows > 0;
+    for (size_t group = 0; group < file->row_group_count; group++) {
+        struct parquet_chunk chunk = parquet_chunk(file, group, node->first_column);
+        if (chunk.nulls != chunk.values)
+            return true;
+    }
     return false;
 }
 
