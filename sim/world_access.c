@@ -233,6 +233,7 @@ static struct deed *draw_change(struct world_access *access, uint32_t user)
         deed.fact = FACT_ON;
         deed.value = !is_on;
     }
+    deed.rebuilds = deed.fact == FACT_GRANTED && !deed.value && prng_chance(&access->prng, 1, 2);
     return deed_new(access, deed);
 }
 

@@ -21,6 +21,8 @@
  *     other entry has one. Records count up without a gap, and each names the hash before it.
  * A6  No entry has an effect that its owner could not have had by a direct request. The record of
  *     a worker's commit names the owner.
+ * A7  A table that is dropped and created again lets nobody in whom the old one kept out. The model
+ *     keeps its forbids, so A1 and A3 judge that.
  */
 #include "sim/world.h"
 

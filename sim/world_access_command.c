@@ -9,6 +9,7 @@
 #include "sim/world_access_internal.h"
 #include "state/access/manage.h"
 #include "state/access/tokens.h"
+#include "state/kv/cluster_version.h"
 #include "state/kv/keys.h"
 
 #include <inttypes.h>
@@ -116,6 +117,29 @@ static status prepare_work(struct deed_call *call, struct command_context *conte
     return OK;
 }
 
+static status create_table(struct deed_call *call, struct command_context *context, uint32_t user)
+{
+    struct catalog_response response;
+    struct str body = arena_printf(
+        &call->arena, "{\"name\":\"%s\",\"schema\":{\"type\":\"struct\",\"fields\":[]}}",
+        tables[user]);
+    const struct catalog_request request = {
+        .op = CATALOG_TABLE_CREATE, .ident = {&level, 1, STR("")}, .body = parse(call, body)};
+    return catalog_mutate(&context->catalog, &request, &response);
+}
+
+/* A7 */
+static status rebuild_table(struct deed_call *call, struct command_context *context, uint32_t user)
+{
+    struct catalog_response response;
+    const struct catalog_request drop = {.op = CATALOG_TABLE_DROP,
+                                         .ident = {&level, 1, str_from(tables[user])}};
+    TRY(catalog_mutate(&context->catalog, &drop, &response));
+    call->world->result->rare[SIM_RARE_WORLD_ACCESS_REBUILT] +=
+        deed_fact_holds(&call->world->access->model, FACT_HIDDEN, user);
+    return create_table(call, context, user);
+}
+
 static status prepare(struct command *command, struct command_context *context)
 {
     struct deed_call *call = command->user;
@@ -129,15 +153,9 @@ static status prepare(struct command *command, struct command_context *context)
     TRY(catalog_warehouse_put(&context->catalog, options.default_warehouse, STR("file:///guarded"),
                               PUBLISH_ASYNC));
     TRY(catalog_mutate(&context->catalog, &request, &response));
-    for (uint32_t i = 0; i < USERS; i++) {
-        struct str body = arena_printf(
-            &call->arena, "{\"name\":\"%s\",\"schema\":{\"type\":\"struct\",\"fields\":[]}}",
-            tables[i]);
-        request = (struct catalog_request){
-            .op = CATALOG_TABLE_CREATE, .ident = {&level, 1, STR("")}, .body = parse(call, body)};
-        TRY(catalog_mutate(&context->catalog, &request, &response));
-    }
-    request.op = CATALOG_VIEW_CREATE;
+    for (uint32_t i = 0; i < USERS; i++)
+        TRY(create_table(call, context, i));
+    request = (struct catalog_request){.op = CATALOG_VIEW_CREATE, .ident = {&level, 1, STR("")}};
     request.body = parse(call, STR("{\"name\":\"v\",\"schema\":{\"type\":\"struct\",\"fields\":[]},"
                                    "\"properties\":{},\"view-version\":{\"version-id\":1,"
                                    "\"timestamp-ms\":1,\"schema-id\":0,\"summary\":{},"
@@ -227,6 +245,12 @@ static status set(struct command *command, struct command_context *context)
         struct str body = arena_printf(arena, "{\"user\":\"%s\"}", deed_subject(deed->user));
         return access_token_create(access, parse(call, body), &token, &answer);
     }
+    bool may_rebuild = false;
+    if (deed->rebuilds)
+        TRY(cluster_version_reached(context->catalog.view, CLUSTER_VERSION_0_5_1,
+                                    context->catalog.diag, &may_rebuild));
+    if (may_rebuild)
+        return rebuild_table(call, context, deed->user);
     struct str change = change_of(call);
     struct str body = arena_printf(arena, "{\"changes\":[{%.*s}]}", STR_ARG(change));
     return access_change(access, parse(call, body), &answer);

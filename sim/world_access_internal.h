@@ -38,6 +38,7 @@ struct deed {
     uint32_t user; /* whose table or fact it is */
     enum fact fact;
     bool value;     /* that the fact is to have */
+    bool rebuilds;  /* a grant ends because its table is dropped and created again */
     uint64_t key;   /* 0: none */
     bool is_unsure; /* its client does not know whether it has happened */
     uint64_t index; /* of the entry that made it happen; 0: none known */

@@ -51,9 +51,10 @@ struct hive_model {
     } dropped[HIVE_DROPPED_MAX]; /* in the order of shown.dropped */
     /* When a Hive table last left its files in the folder; 0: another has come since. */
     uint32_t kept_ms[HIVE_FOLDERS];
-    uint32_t now_ms;        /* of the newest entry; only its equality counts */
-    uint32_t keeps_dropped; /* the warehouse has an undrop time */
-    uint32_t has_window;    /* and a history window */
+    uint32_t awaits_protection[HIVE_NAMES]; /* the name's last table was protected */
+    uint32_t now_ms;                        /* of the newest entry; only its equality counts */
+    uint32_t keeps_dropped;                 /* the warehouse has an undrop time */
+    uint32_t has_window;                    /* and a history window */
 };
 
 enum hive_verb {

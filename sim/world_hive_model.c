@@ -366,7 +366,7 @@ static int32_t set_up(struct hive_model *model, const struct hive_wish *wish)
     return STATUS_OK;
 }
 
-int32_t hive_model_step(struct hive_model *model, const struct hive_wish *wish, uint32_t new_id)
+static int32_t step(struct hive_model *model, const struct hive_wish *wish, uint32_t new_id)
 {
     struct hive_table *table = &model->shown.named[wish->name];
     bool is_visible = table->id != 0 && (table->is_iceberg || wish->knows_hive);
@@ -399,4 +399,24 @@ int32_t hive_model_step(struct hive_model *model, const struct hive_wish *wish, 
     case HIVE_STATISTICS: return analyze(model, wish);
     }
     return STATUS_OK;
+}
+
+int32_t hive_model_step(struct hive_model *model, const struct hive_wish *wish, uint32_t new_id)
+{
+    struct hive_table before[HIVE_NAMES];
+    memcpy(before, model->shown.named, sizeof(before));
+    int32_t code = step(model, wish, new_id);
+    if (code != STATUS_OK || model->shown.cluster_version < WITH_KEPT)
+        return code;
+    for (size_t i = 0; i < HIVE_NAMES; i++) { /* Protection passes to the next table of a name. */
+        struct hive_table *now = &model->shown.named[i];
+        if (now->id == before[i].id)
+            continue;
+        model->awaits_protection[i] |= before[i].is_protected;
+        if (now->id != 0) {
+            now->is_protected |= model->awaits_protection[i];
+            model->awaits_protection[i] = false;
+        }
+    }
+    return code;
 }

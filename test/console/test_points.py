@@ -55,11 +55,15 @@ def test_a_moment_is_read_compared_and_restored(group: Group) -> None:
                ["shop.orders", "table", "dropped"]], changes.rows)
     form = visitor.get(changes.links["Plan a restore"]).shows("undrop", "drops 1 of them").fields
     expect("orders" not in tables(), "the plan has changed something")
+    admin.post(TABLES, {"name": "later", "schema": SCHEMA})
+    outdated = visitor.send("POST", "/console/act", form)
+    expect(outdated.status == 409 and "later" in tables(), outdated.text)
+    form = outdated.shows("Nothing was restored", "drops 2 of them").fields
     done = visitor.send("POST", "/console/act", form)
     expect(done.status == 303 and tables() == ["orders", "salaries"], done.text)
     expect(not visitor.get(changes.links["Plan a restore"]).fields, "a second restore is offered")
     visitor.act(visitor.get(done.headers["location"]).links["Undo the restore"])
-    expect(tables() == [MARKUP, "salaries"], "the undo")
+    expect(tables() == [MARKUP, "later", "salaries"], "the undo")
 
     # A confirmation is for the moment of its plan, and not for a later point of that name.
     visitor.act(address("act", kind="drop-point", warehouse="lake", subject="good"))

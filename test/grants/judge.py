@@ -48,6 +48,7 @@ class Thing:
     statements: set[Statement] = dataclasses.field(default_factory=set)
     properties: dict[str, str] = dataclasses.field(default_factory=dict)
     managed: bool = False
+    inherited: set[tuple] = dataclasses.field(default_factory=set)  # subject and condition
     tenant: "Thing | None" = None  # of a warehouse
     author: str = ""  # of a view
 
@@ -140,6 +141,46 @@ def sees(caller: Caller, thing: Thing) -> bool:
     if thing.kind == "tenant":
         return bool(showing)
     return thing.kind == "server" or bool(showing) or has_grant_inside(caller, thing)
+
+
+def forbids_on(places: list[Thing], properties: dict[str, str]) -> set[Statement]:
+    """Those that may still hold for a table with these properties, as plain forbids."""
+    found = set()
+    for each in (each for place in places for each in place.statements if each.effect == "forbid"):
+        condition = dict(each.condition)
+        name, value = condition.pop("property", None), condition.pop("value", None)
+        if (name is None or properties.get(name) == value) and condition.get("until", "9") > NOW:
+            found.add(each._replace(condition=tuple(sorted(condition.items()))))
+    return found
+
+
+def left_by(thing: Thing) -> set[Statement]:
+    """What waits on its name: its own forbids, and those that it has by its properties."""
+    by_place = [Thing(place.kind, statements={each for each in place.statements
+                                              if "property" in dict(each.condition)})
+                for place in thing.places()[1:]]
+    return forbids_on([thing, *by_place], thing.properties)
+
+
+def forget_lifted(thing: Thing) -> None:
+    thing.inherited &= {(each.subject, each.condition) for each in thing.statements
+                        if each.effect == "forbid"}
+
+
+def inherit(thing: Thing, forbids: set[Statement], is_same: bool) -> None:
+    present = forbids_on(thing.places()[not is_same:], thing.properties if is_same else {})
+    forget_lifted(thing)
+    for each in forbids:
+        if each.privilege in GRANTABLE[thing.kind] and not any(
+                other.privilege == each.privilege and other.subject in (each.subject, "everyone")
+                and other.condition in ((), each.condition) for other in present):
+            thing.statements.add(each)
+            thing.inherited.add((each.subject, each.condition))
+
+
+def is_inherited(thing: Thing, forbid: Statement) -> bool:
+    return any(each[:3] == forbid[:3] and (each.subject, each.condition) in thing.inherited
+               for each in thing.statements)
 
 
 def may_commit(caller: Caller, table: Thing, operation: str) -> bool:

@@ -23,6 +23,8 @@ OWN_KINDS = ("compact rewrite-manifests compute-statistics expire-rows move-stor
 ELSEWHERE = {
     "the suite cost: money.within_the_grants": "COST_REPORT",
     "the suite hive: access.grants_audit_and_events": "HIVE_LOCK HIVE_LOCK_LIST",
+    "the suite points: restrictions.a_rebuild_keeps_the_restrictions_of_its_name":
+        "RESTRICTION_LIST RESTRICTION_REMOVE",
     "identity.ways_to_send_a_token": "OAUTH_TOKEN",
     "identity.the_first_token_works_once": "ACCESS_STATUS ACCESS_LOGIN ACCESS_INIT",
     "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE SNAPSHOT_READ PROBE "

@@ -114,6 +114,7 @@ class Run:
         self.server.children = [Thing("warehouse", name, self.server) for name in ("lake", "pond")]
         self.tenants = [Thing("tenant", name, self.server) for name in TENANTS]
         self.works: list[Work] = []
+        self.waiting: dict[tuple, tuple[Thing, set[Statement]]] = {}  # by name
         self.roles: dict[str, set[str]] = {role: set() for role in ROLES}
         self.admin.change(*({"action": "create-role", "role": role[5:]} for role in ROLES))
         self.heads: dict[Thing, tuple[int | None, int]] = {}
@@ -181,6 +182,7 @@ class Run:
         body = change(made.effect, subject, privilege, described(thing), grant_option=option)
         if self.send_change(user, thing, allowed,
                             body | ({"condition": condition} if condition else {})):
+            judge.forget_lifted(thing)
             thing.statements.add(made)
 
     def stated(self) -> list[tuple[Thing, Statement]]:
@@ -201,6 +203,8 @@ class Run:
         ends_any = forbid and not caller.tenant and "grant" in judge.privileges(caller, self.server)
         checked = self.server if ends_any else thing
         allowed = judge.may_grant(caller, checked, "grant" if forbid else old.privilege)
+        if forbid and not ends_any and judge.is_inherited(thing, old):
+            allowed &= "grant" in judge.privileges(caller, thing.parent)
         if self.send_change(user, checked, allowed, change(
                 "unforbid" if forbid else "revoke", old.subject, old.privilege, described(thing))):
             thing.statements = {each for each in thing.statements if each[:3] != old[:3]}
@@ -254,6 +258,15 @@ class Run:
         free = sorted(set(NAMES) - {child.name for child in parent.children})
         return self.chance.choice(free) if free else None
 
+    def leave_name(self, thing: Thing) -> None:
+        self.waiting[warehouse(thing), thing.kind in LEAVES, *levels(thing)] = (
+            thing, judge.left_by(thing))
+
+    def take_name(self, thing: Thing) -> None:
+        earlier, forbids = self.waiting.pop(
+            (warehouse(thing), thing.kind in LEAVES, *levels(thing)), (None, set()))
+        judge.inherit(thing, forbids, earlier is thing)
+
     def create(self, user: str) -> None:
         parent = self.pick("warehouse", "namespace")
         if parent is None or len(self.things) > 24 or not (name := self.free_name(parent)):
@@ -272,6 +285,7 @@ class Run:
             parent.children.append(
                 Thing(kind, name, parent, statements={Statement("grant", user, "own")},
                       author=user))
+            self.take_name(parent.children[-1])
             if kind == "table":
                 self.locations[parent.children[-1]] = made.json["metadata"]["location"]
 
@@ -279,6 +293,7 @@ class Run:
         thing = self.pick("namespace", *LEAVES)
         if thing and thing.parent and not thing.children and self.request(
                 "drop", user, thing, self.needs(user, thing, "drop"), "DELETE", path(thing)):
+            self.leave_name(thing)
             thing.parent.children.remove(thing)
 
     def move(self, user: str) -> None:
@@ -293,9 +308,13 @@ class Run:
         if self.request("rename", user, thing, wanted, "POST",
                         f"/v1/{warehouse(thing)}/{thing.kind}s/rename",
                         rename(".".join(levels(thing)), ".".join([*levels(home), name]))):
+            self.leave_name(thing)
+            had = judge.forbids_on(thing.places(), thing.properties)
             thing.parent.children.remove(thing)
             home.children.append(thing)
             thing.parent, thing.name = home, name
+            judge.inherit(thing, had, True)
+            self.take_name(thing)
 
     def set_property(self, user: str) -> None:
         if thing := self.pick(*LEAVES):

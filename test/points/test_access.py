@@ -189,6 +189,7 @@ def test_a_table_does_not_return_to_a_namespace_that_has_lost_a_forbid():
     change(lake, "forbid", "reader", "read", "vault")
     lake.catalog.drop_table("vault.salaries")
     lake.catalog.drop_namespace("vault")
+    lake.admin.tarn("restriction", "rm", "namespace", "vault")
     lake.catalog.create_namespace("vault")
     left, = lake.restore("p", **{"dry-run": True})["left"]
     assert "has lost a forbid for user:reader" in left["why"], left

@@ -10,7 +10,7 @@ import threading
 import deltalake
 from both import ON, SHARED, delta_at, ids, rows
 from lake import TASKS, refused
-from past import broker, fresh, only_with_all
+from past import broker, fresh, now, only_with_all
 from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import LongType
@@ -195,3 +195,25 @@ def test_a_task_creates_a_point():
     assert (point["namespace"], point["by"]) == (["ns"], "user:admin")
     assert point["expires-ms"] == point["created-ms"] + 600_000
     lake.manage("DELETE", f"points/{point['name']}")
+
+
+def test_a_confirmed_plan_binds():
+    lake = fresh()
+    lake.create("a", {}).append(rows(1))
+    lake.create("b", {}).append(rows(1))
+    moment = str(now())
+    lake.table("a").append(rows(2))
+    changes = (lambda: lake.table("b").append(rows(3)), lambda: lake.table("a").append(rows(4)),
+               lambda: lake.create("c", {}), lambda: lake.tarn("protect", "table", "ns.c"),
+               lambda: lake.tarn("protect", "table", "ns.c", "off"))
+    plan = lake.restore(moment, **{"dry-run": True})
+    for change in changes:
+        change()
+        answer = lake.admin.send("POST", f"/management/v1/warehouse/{lake.warehouse}/restore",
+                                 {"to": moment, "plan-id": plan["plan-id"], "partial": True})
+        assert answer.status_code == 409 and "Nothing was restored" in answer.text, answer.text
+        old, plan = plan, answer.json()["plan"]
+    said = lake.admin.tarn("restore", "--to", moment, "--plan-id", old["plan-id"], "--yes", code=4)
+    assert "The new plan" in said and ids(lake.as_iceberg("a")) == [1, 2, 4], said
+    assert lake.restore(moment, **{"plan-id": plan["plan-id"]})["steps"] == plan["steps"]
+    assert ids(lake.as_iceberg("a")) == ids(lake.as_iceberg("b")) == [1]

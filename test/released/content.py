@@ -810,6 +810,11 @@ def owned(m: Maker, admin: str, etl: str, ann: str) -> None:
     run(etl, "table drop owned.left --yes", "job create of-etl refresh --queue owned",
         "job run of-etl", "policy create owned.never snapshot-expiry enable=false",
         "policy attach owned.never table owned.t")
+    for name in "gone", "rebuilt":
+        ask(etl, "/v1/lake/namespaces/owned/tables", {"name": name, "schema": LONG})
+        run(admin, f"forbid read on table owned.{name} to role:analysts",
+            f"policy attach owned.never table owned.{name}", f"table drop owned.{name} --yes")
+    ask(etl, "/v1/lake/namespaces/owned/tables", {"name": "rebuilt", "schema": LONG})
     run(admin, f"pipeline create owned --brokers {AWAY}:22195 --topic t --table owned.fed",
         "pipeline pause owned",
         f"webhook create owned http://{AWAY}:22197/owned --allow-private --warehouse plain",
@@ -856,6 +861,8 @@ def rights(m: Maker, data: str) -> list[dict[str, Any]]:
             *(expect(admin, "GET", path) for path in ("access/roles", "access/tokens",
                                                       "access/tenants", "audit?after=0")),
             expect(admin, "POST", "access/grants", {}),
+            expect(admin, "POST", "access/restrictions",
+                   {"on": {"type": "warehouse", "warehouse": "lake"}}),
             *(expect(etl, "POST", "access/explain",
                      {"privilege": "write", "on": {"type": "keys", "prefix": prefix}})
               for prefix in ("/app/a", "/app/", "/app/x/", "/b"))]

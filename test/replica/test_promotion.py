@@ -251,3 +251,15 @@ def test_a_file_that_a_standby_has_copied_again_is_no_damage():
     standby.replica("promote", "--force", "--yes")
     found = standby.json("table", "verify", "ns.t")
     assert found["problems"] == 0 and found["newest-write-ms"] > 0, found
+
+
+def test_a_forbid_that_waits_on_a_name_reaches_the_standby():
+    source, standby = fresh()
+    source.create("t", {})
+    source.admin.tarn("forbid", "read", "on", "table", "ns.t", "to", "analyst", "--as-written")
+    standby.follow(source)
+    standby.catch_up()
+    source.catalog.drop_table("ns.t")
+    standby.replica("promote", "--yes")
+    standby.create("t", {})
+    assert "user:analyst" in standby.admin.tarn("access", "ls", "on", "table", "ns.t")

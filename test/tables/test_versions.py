@@ -163,3 +163,34 @@ def test_a_preview_chooses_rows_and_columns():
                      "id = 3")["rows"] == [{"day": "2026-01-03"}]
     with refused("no column"):
         lake.tarn("table", "preview", "ns.chosen", "--columns", "missing")
+
+
+def test_a_branch_is_published_in_all_tables_or_in_none():
+    lake, names = shared(), ("ns.staged", "ns.staged_too")
+    for name, properties in zip(names, ({}, SHARED)):
+        lake.create(name[3:], properties).append(rows(1))
+        lake.table(name[3:]).append(rows(2))
+        lake.tarn("table", "branch", name, "dev")
+        lake.table(name[3:]).append(rows(3), branch="dev")
+    lake.table("staged_too").append(rows(4))
+    with refused("main of ns.staged_too has changed"):
+        lake.tarn("table", "publish", "dev", *names)
+    with refused("has no branch"):
+        lake.tarn("table", "publish", "other", *names)
+    assert previewed("staged") == [1, 2]
+    head = lake.table("staged_too").current_snapshot().snapshot_id
+    assert lake.json("table", "rollback", names[1], "dev", "--dry-run")["undone-snapshot-ids"] == [
+        head]
+    assert "this undoes 1 commit:" in lake.tarn("table", "rollback", names[1], "main~1")
+    lake.rewrite("staged")
+    lake.tarn("table", "publish", "dev", *names, "--dry-run")
+    assert previewed("staged") == [1, 2]
+    done = lake.json("table", "publish", "dev", *names)["tables"]
+    assert [each["compactions-given-up"] for each in done] == [1, 0]
+    assert previewed("staged") == ids(lake.agree("staged_too")) == [1, 2, 3]
+
+    lake.table("staged").append(rows(5))
+    assert "has all commits" in lake.tarn("table", "publish", "dev", names[0])
+    lake.tarn(*shlex.split(done[1]["undo"])[1:])
+    with refused("a rollback has undone"):
+        lake.tarn("table", "publish", "dev", names[1])

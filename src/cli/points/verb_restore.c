@@ -3,7 +3,8 @@
  * verb_restore.c - tarn restore: shows the plan of a restore, asks, and carries it out.
  *
  * The second request names the moment that the plan has pinned. An age, or the name of a point that
- * was replaced meanwhile, would otherwise mean another moment than the one that was confirmed.
+ * was replaced meanwhile, would otherwise mean another moment than the one that was confirmed. If a
+ * person has confirmed the plan, the request also has its id, so the catalog refuses any other.
  */
 #include "base/words.h"
 #include "cli/access/moment.h"
@@ -203,7 +204,8 @@ static void print_result(const struct restore *restore, const struct json *resul
 
 /* --- requests --- */
 
-static int write_request(struct cli *cli, const char *to, bool is_dry_run, struct str *out)
+/* Without a plan it asks for one. */
+static int write_request(struct cli *cli, const char *to, const struct json *plan, struct str *out)
 {
     struct json_writer w;
     struct buf body;
@@ -212,7 +214,11 @@ static int write_request(struct cli *cli, const char *to, bool is_dry_run, struc
     jw_object(&w);
     points_put_moment(cli, &w, "to", to);
     int exit_code = points_put_scope(cli, &w);
-    jw_put_bool(&w, "dry-run", is_dry_run);
+    jw_put_bool(&w, "dry-run", plan == NULL);
+    if (plan != NULL && (args_has(cli->args, "plan-id") || !args_has(cli->args, "yes")))
+        jw_put_nonempty(&w, "plan-id",
+                        args_has(cli->args, "plan-id") ? str_from(args_get(cli->args, "plan-id"))
+                                                       : json_text(plan, "plan-id"));
     jw_put_bool(&w, "partial", args_has(cli->args, "partial"));
     jw_end(&w);
     *out = buf_view(&body);
@@ -241,7 +247,9 @@ static int send_once(const struct restore *restore, struct str body, struct repl
             diag_message(&diag, sent.code),
             "look before you repeat it: if `tarn point list` shows a new point before-restore-..., "
             "it was done");
-    else if (answer.http / 100 != 2)
+    if (json_get(answer.json, "plan") != NULL && cli->format == CLI_TABLE)
+        print_plan(restore, json_get(answer.json, "plan"), "\nThe new plan for a restore to");
+    if (is_ok(sent) && answer.http / 100 != 2)
         exit_code = client_refused(&client, "POST", restore->path, out, NULL);
     client_close(&client);
     return exit_code;
@@ -253,7 +261,7 @@ static int carry_out(const struct restore *restore, const struct json *plan)
     const char *pinned = arena_copy(cli->arena, json_text(plan, "to")).data;
     struct reply reply;
     struct str body;
-    int exit_code = write_request(cli, pinned, false, &body);
+    int exit_code = write_request(cli, pinned, plan, &body);
     if (exit_code == CLI_OK)
         exit_code = send_once(restore, body, &reply);
     if (exit_code != CLI_OK)
@@ -322,7 +330,7 @@ int cli_restore(struct cli *cli)
     status parsed = args_u64(cli->args, "limit", &diag, &restore.limit);
     if (!is_ok(parsed))
         return print_status(cli, parsed, &diag, NULL);
-    int exit_code = write_request(cli, args_get(cli->args, "to"), true, &body);
+    int exit_code = write_request(cli, args_get(cli->args, "to"), NULL, &body);
     if (exit_code == CLI_OK)
         exit_code = client_warehouse(cli, &restore.warehouse);
     if (exit_code == CLI_OK)

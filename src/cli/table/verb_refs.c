@@ -2,6 +2,7 @@
 /*
  * verb_refs.c - tarn table rollback, tag and branch.
  */
+#include "base/words.h"
 #include "cli/args.h"
 #include "cli/settings.h"
 #include "cli/table/versions.h"
@@ -37,9 +38,22 @@ static int commit(struct versions *versions, const struct ref_move *moves, size_
             : NULL);
 }
 
-/* `undo` is a command, or empty. */
+static void print_undone(struct cli *cli, const struct history_entry *entry, size_t count)
+{
+    enum { SHOWN_MAX = 10 };
+    if (count > 0)
+        fprintf(cli->out, "this undoes %zu commit%s:\n", count, plural((int64_t)count));
+    for (size_t i = 0; i < u64_min(count, SHOWN_MAX); i++, entry = entry->parent)
+        print_safe(cli->out,
+                   arena_printf(cli->arena, "  %.*s\n", STR_ARG(versions_describe(cli, entry))));
+    if (count > SHOWN_MAX)
+        fprintf(cli->out, "  and %zu earlier ones\n", count - SHOWN_MAX);
+}
+
+/* `undone` counts the commits from `before` on that the ref loses. `undo` is a command, or
+ * empty. */
 static int tell(struct cli *cli, const struct ref_move *move, const struct history_entry *before,
-                struct str action, struct str undo)
+                size_t undone, struct str action, struct str undo)
 {
     struct json_writer w;
     struct buf text;
@@ -49,6 +63,7 @@ static int tell(struct cli *cli, const struct ref_move *move, const struct histo
                                           cli->dry_run ? "would have " : "", STR_ARG(action),
                                           cli->args->words[0], move->to == before ? "at" : "to",
                                           STR_ARG(versions_describe(cli, move->to))));
+        print_undone(cli, before, undone);
         if (undo.size > 0 && !cli->dry_run)
             print_safe(cli->out, arena_printf(cli->arena, "to undo this: %.*s\n", STR_ARG(undo)));
         return CLI_OK;
@@ -61,6 +76,12 @@ static int tell(struct cli *cli, const struct ref_move *move, const struct histo
     jw_put_i64(&w, "snapshot-id", move->to->id);
     if (before != NULL)
         jw_put_i64(&w, "previous-snapshot-id", before->id);
+    if (undone > 0) {
+        jw_put_array(&w, "undone-snapshot-ids");
+        for (size_t i = 0; i < undone; i++, before = before->parent)
+            jw_i64(&w, before->id);
+        jw_end(&w);
+    }
     jw_put_nonempty(&w, "undo", undo);
     jw_end(&w);
     print_json(cli, buf_view(&text));
@@ -103,26 +124,6 @@ static void warn_of_pipeline(struct cli *cli, const struct history_entry *head,
                             STR_ARG(name)));
 }
 
-static int check_required(const struct versions *versions, const struct history_entry *to)
-{
-    struct cli *cli = versions->client.cli;
-    struct diag diag = {.count = 0};
-    struct str column;
-
-    status read = ref_moves_unsafe_column(&versions->history, to, cli->arena, &diag, &column);
-    if (!is_ok(read))
-        return print_status(cli, read, &diag, NULL);
-    if (column.data == NULL)
-        return CLI_OK;
-    return print_problem(cli, CLI_CONFLICT,
-                         arena_printf(cli->arena,
-                                      "that snapshot may have NULLs in the required column %.*s",
-                                      STR_ARG(column))
-                             .data,
-                         "the column was optional or missing then",
-                         "make the column optional with an engine, and run the command again");
-}
-
 static int roll_back(struct cli *cli, struct versions *versions)
 {
     struct str branch =
@@ -140,9 +141,9 @@ static int roll_back(struct cli *cli, struct versions *versions)
     if (exit_code != CLI_OK)
         return exit_code;
     if (moves[0].to == head)
-        return tell(cli, moves, head,
+        return tell(cli, moves, head, 0,
                     arena_printf(cli->arena, "left the branch %.*s", STR_ARG(branch)), STR(""));
-    exit_code = check_required(versions, moves[0].to);
+    exit_code = versions_check_required(versions, moves[0].to);
     if (exit_code != CLI_OK)
         return exit_code;
     bool keeps = head != NULL && moves[1].kept_ms > 0;
@@ -159,8 +160,9 @@ static int roll_back(struct cli *cli, struct versions *versions)
     if (head != NULL)
         verb_write_command(cli, "table rollback",
                            arena_printf(cli->arena, "%" PRId64, head->id).data, &undo);
-    return tell(cli, moves, head, arena_printf(cli->arena, "set the branch %.*s", STR_ARG(branch)),
-                buf_view(&undo));
+    return tell(cli, moves, head,
+                table_history_fork(&versions->history, head, moves[0].to, cli->arena).count,
+                arena_printf(cli->arena, "set the branch %.*s", STR_ARG(branch)), buf_view(&undo));
 }
 
 int cli_table_rollback(struct cli *cli)
@@ -198,7 +200,7 @@ static int set_ref(struct cli *cli, struct versions *versions, const char *type)
         exit_code = commit(versions, &move, 1);
     return exit_code != CLI_OK
                ? exit_code
-               : tell(cli, &move, before,
+               : tell(cli, &move, before, 0,
                       arena_printf(cli->arena, "set the %s %.*s", type, STR_ARG(move.ref)),
                       STR(""));
 }

@@ -10,18 +10,20 @@
 #include "cli/args.h"
 #include "cli/child_worker.h"
 #include "cli/settings.h"
+#include "table/iceberg/ref_moves.h"
 
 #include <inttypes.h>
 
-int versions_open(struct cli *cli, struct versions *out)
+int versions_load(struct versions *out, const char *table)
 {
+    struct cli *cli = out->client.cli;
     struct diag diag = {.count = 0};
     struct reply reply;
-    int exit_code = verb_begin(cli, true, &out->name, &out->client);
-    if (exit_code != CLI_OK)
-        return exit_code;
+    status parsed = name_parse_object(cli->arena, str_from(table), &diag, &out->name);
+    if (!is_ok(parsed))
+        return print_status(cli, parsed, &diag, NULL);
     struct str path = client_object_path(&out->client, &out->name, "tables");
-    exit_code = client_call(&out->client, "GET", path, STR(""), &reply);
+    int exit_code = client_call(&out->client, "GET", path, STR(""), &reply);
     if (exit_code == CLI_OK && reply.status_code != 200)
         exit_code = verb_refused(&out->client, "GET", path, &reply, &out->name, "tables");
     if (exit_code == CLI_OK && !json_is(json_get(reply.json, "metadata"), JSON_OBJECT))
@@ -32,6 +34,15 @@ int versions_open(struct cli *cli, struct versions *out)
             table_history_read(json_get(reply.json, "metadata"), cli->arena, &diag, &out->history);
         exit_code = is_ok(read) ? CLI_OK : print_status(cli, read, &diag, NULL);
     }
+    return exit_code;
+}
+
+int versions_open(struct cli *cli, struct versions *out)
+{
+    int exit_code = verb_begin(cli, true, &out->name, &out->client);
+    if (exit_code != CLI_OK)
+        return exit_code;
+    exit_code = versions_load(out, cli->args->words[0]);
     if (exit_code != CLI_OK)
         versions_close(out);
     return exit_code;
@@ -130,6 +141,26 @@ struct str versions_describe(struct cli *cli, const struct history_entry *entry)
     return arena_printf(
         cli->arena, "snapshot %" PRId64 " (%.*s of %.*s)", entry->id, STR_ARG(operation),
         STR_ARG(moment_text(cli->arena, json_u64_or(entry->snapshot, "timestamp-ms", 0))));
+}
+
+int versions_check_required(const struct versions *versions, const struct history_entry *to)
+{
+    struct cli *cli = versions->client.cli;
+    struct diag diag = {.count = 0};
+    struct str column;
+
+    status read = ref_moves_unsafe_column(&versions->history, to, cli->arena, &diag, &column);
+    if (!is_ok(read))
+        return print_status(cli, read, &diag, NULL);
+    if (column.data == NULL)
+        return CLI_OK;
+    return print_problem(cli, CLI_CONFLICT,
+                         arena_printf(cli->arena,
+                                      "that snapshot may have NULLs in the required column %.*s",
+                                      STR_ARG(column))
+                             .data,
+                         "the column was optional or missing then",
+                         "make the column optional with an engine, and run the command again");
 }
 
 status versions_connect(struct cli *cli, struct diag *diag, struct remote *out_remote,

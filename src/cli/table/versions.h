@@ -16,6 +16,10 @@ struct versions {
 /* Loads the table of the first argument. After a failure there is nothing to close. */
 int versions_open(struct cli *cli, struct versions *out);
 void versions_close(struct versions *versions);
+/* Loads another table with the open client. */
+int versions_load(struct versions *out, const char *table);
+/* Refuses a snapshot that may have NULLs in a column that is required today. */
+int versions_check_required(const struct versions *versions, const struct history_entry *to);
 /* `text` is a branch, a tag, a snapshot's id, a time or an age. ~N after it goes N parents back. */
 int versions_find(struct versions *versions, const char *text, const struct history_entry **out);
 /* "snapshot 17 (append of 2027-01-31T09:00:00Z)" */

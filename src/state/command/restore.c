@@ -7,15 +7,19 @@
  * R2  An object goes back wholly or not at all. If the catalog refuses one of its requests, the
  *     object is left, and the whole batch is built again without it.
  * R3  No message names an object that the caller does not see.
+ * R4  A plan's id has two halves: the differences that were found, and what is left of them. A dry
+ *     run writes no Delta commit, so once one was refused, only the first half is compared.
  */
 #include "state/command/restore.h"
 
+#include "base/hash.h"
 #include "state/access/past.h"
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { SCRATCH_KEPT_BYTES = 1 << 20 };
 
@@ -364,6 +368,55 @@ static status check_plan(struct restoring *self, bool is_first, bool *out_acts)
                 left);
 }
 
+/* --- the plan's id (R4) --- */
+
+static uint64_t with_number(uint64_t hash, uint64_t number)
+{
+    return hash128((struct str){(const char *)&number, sizeof(number)}, hash).low;
+}
+
+static uint64_t with_side(uint64_t hash, const struct history_side *side)
+{
+    if (!side->exists)
+        return with_number(hash, 0);
+    hash = with_number(with_number(hash, side->namespace_id), (uint64_t)side->snapshot_id);
+    return hash128(side->ident.name, hash).low;
+}
+
+static void name_plan(struct restoring *self)
+{
+    const struct buf *pipelines = &self->result->pipelines;
+    uint64_t found = 0, left = 0;
+    for (size_t i = 0; i < self->plan->step_count; i++) {
+        const struct restore_step *step = &self->plan->steps[i];
+        if (step->is_foreign) /* Its own writers may go on. */
+            continue;
+        found = with_number(with_number(found, step->change.id), step->change.commits);
+        found = with_side(with_side(found, &step->change.from), &step->change.to);
+        found = with_number(found, step->change.parts);
+        left = with_number(left, restore_step_acts(step));
+    }
+    for (size_t i = 0; i < BUF_COUNT(*pipelines, struct pipelines_restored); i++) {
+        const struct pipelines_restored *one = &BUF_ITEMS(*pipelines, struct pipelines_restored)[i];
+        left = with_number(hash128(one->name, left).low, (uint64_t)one->messages);
+        left = with_number(left, one->left.size > 0);
+    }
+    (void)snprintf(self->result->plan_id, sizeof(self->result->plan_id),
+                   "%016" PRIx64 "%016" PRIx64, found, left);
+}
+
+static status check_confirmed(struct restoring *self)
+{
+    const struct restore_request *request = self->request;
+    struct str made = {self->result->plan_id, request->refusal_count > 0 ? RESTORE_PLAN_ID_SIZE / 2
+                                                                         : RESTORE_PLAN_ID_SIZE};
+    name_plan(self);
+    self->result->is_outdated =
+        request->plan_id.size > 0 && !request->is_dry_run && !str_starts(request->plan_id, made);
+    return self->result->is_outdated ? FAIL(self->catalog->diag, COMMIT_FAILED, RESTORE_OUTDATED)
+                                     : OK;
+}
+
 /* --- the restore --- */
 
 static status try_once(struct restoring *self, bool is_first)
@@ -447,6 +500,7 @@ status command_restore(struct command *command, struct command_context *context,
         result = try_once(&self, false);
     arena_deinit(&self.scratch);
     TRY(result);
+    TRY(check_confirmed(&self));
     if (self.needs_delta && !request->is_dry_run) {
         request->delta->is_waiting = true;
         return FAIL(catalog->diag, UNAVAILABLE, "the Delta commits are not ready");

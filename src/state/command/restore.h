@@ -13,6 +13,11 @@
 
 #define RESTORE_UNDO_KEEP_MS (UINT64_C(7) * 24 * 3600 * 1000)
 
+#define RESTORE_OUTDATED                                                                           \
+    "Nothing was restored, because the lake has changed since the plan was made. Confirm the new " \
+    "plan, and pause the writers first if they are busy"
+enum { RESTORE_PLAN_ID_SIZE = 32 };
+
 /* A table whose Delta commit could not be prepared. */
 struct restore_refusal {
     uint64_t table;
@@ -27,6 +32,7 @@ struct restore_request {
     /* The caller throws the batch away. Then no Delta commit is needed, `is_partial` is implied,
      * and the plan gets notes that cost more to find. */
     bool is_dry_run;
+    struct str plan_id; /* of the dry run that somebody has confirmed; empty: any plan is fine */
     struct str client;
     /* Lives through all evaluations. If one fails with delta->is_waiting, the caller prepares the
      * wanted steps, adds those that fail to `refusals`, and has the command evaluated again. */
@@ -39,6 +45,8 @@ struct restore_result {
     struct restore_plan plan;
     struct buf pipelines;  /* of struct pipelines_restored */
     struct str undo_point; /* empty: nothing had to change, and the batch is empty */
+    char plan_id[RESTORE_PLAN_ID_SIZE + 1];
+    bool is_outdated; /* the request has failed because its plan is another one now */
     /* The answer should wait for the files of these versions, as after a commit. */
     const struct catalog_version *await;
     size_t await_count;
@@ -47,7 +55,7 @@ struct restore_result {
 /*
  * For the `apply` of an operation, whose `authorize` has checked that the caller sees the scope.
  * DENIED: a privilege is missing. PROTECTED: an object cannot be set back, and the request is not
- * partial. Otherwise as history_moment_find.
+ * partial. COMMIT_FAILED: see `is_outdated`. Otherwise as history_moment_find.
  */
 status command_restore(struct command *command, struct command_context *context,
                        const struct restore_request *request, struct restore_result *out);

@@ -170,3 +170,25 @@ void table_history_write_ids(const struct table_history *history, size_t end, si
     jw_end(&w);
     jw_end(&w);
 }
+
+struct history_fork table_history_fork(const struct table_history *history,
+                                       const struct history_entry *from,
+                                       const struct history_entry *other, struct arena *arena)
+{
+    bool *is_of_other = ARENA_ARRAY(arena, bool, history->count + 1);
+    struct history_fork fork = {.count = 0};
+    int64_t expired = -1; /* the parent at which the other ancestry ends */
+    /* The parents of a damaged table may form a circle. */
+    for (; other != NULL && is_of_other != NULL && !is_of_other[other - history->entries];
+         other = other->parent) {
+        is_of_other[other - history->entries] = true;
+        expired = json_i64_or(other->snapshot, "parent-snapshot-id", -1);
+    }
+    for (; from != NULL && !fork.meets && fork.count < history->count; from = from->parent) {
+        fork.meets = is_of_other != NULL && is_of_other[from - history->entries];
+        fork.count += !fork.meets;
+        fork.meets |=
+            expired != -1 && json_i64_or(from->snapshot, "parent-snapshot-id", -1) == expired;
+    }
+    return fork;
+}

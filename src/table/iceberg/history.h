@@ -42,6 +42,16 @@ struct history_entry *table_history_of_ref(const struct table_history *history, 
 /* The snapshot that was current at this time. */
 struct history_entry *table_history_at(const struct table_history *history, uint64_t unix_ms);
 
+/* The first `count` snapshots of one ancestry, which another one lacks. */
+struct history_fork {
+    size_t count;
+    bool meets; /* the two have a common snapshot, which may have expired */
+};
+/* Either entry may be NULL. Without memory, the two have nothing in common. */
+struct history_fork table_history_fork(const struct table_history *history,
+                                       const struct history_entry *from,
+                                       const struct history_entry *other, struct arena *arena);
+
 /* Such as "current" or "undone"; empty for an ancestor. It also tells of a rollback to the
  * entry. */
 struct str table_history_state(const struct history_entry *entry, struct arena *arena);

@@ -16,6 +16,7 @@ struct action {
     struct str target;
     struct buf body;
     bool is_needless; /* it would change nothing, so no confirmation is offered */
+    bool plans_again; /* a conflict shows the plan of today below the refusal */
     /* The page after the action, in the exchange's arena. NULL: the parameter `next`. */
     struct str (*leads_to)(struct action *action, const struct json *answer);
 };

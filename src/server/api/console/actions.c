@@ -272,6 +272,11 @@ void action_page(struct visit *visit)
         visit->title = action.what.size > 0 ? action.what : STR("No such action");
         frame_fail(visit);
     }
+    if (has_failed && acts && action.plans_again && visit->refusal_code == 409) {
+        action.acts = acts = false;
+        buf_clear(&action.body);
+        has_failed = !plan(&action);
+    }
     if (has_failed || action.is_needless) {
         html(&visit->body, "<p><a class=\"button\" href=\"%.*s\">Back</a></p>",
              STR_ARG(login_next(visit->query.next)));

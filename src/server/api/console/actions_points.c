@@ -157,8 +157,8 @@ static bool write_pipelines(struct visit *visit, const struct json *pipelines)
     return false;
 }
 
-/* The form then carries the plan's pinned moment in `id`, and in `value` whether the visitor has
- * seen that some objects are left. */
+/* The form then carries the plan's pinned moment in `id`, its id in `subject`, and in `value`
+ * whether the visitor has seen that some objects are left. */
 static void write_plan(struct action *action, const struct json *plan)
 {
     struct visit *visit = action->visit;
@@ -188,6 +188,7 @@ static void write_plan(struct action *action, const struct json *plan)
     if (blocked > 0)
         action->what = visit_printf(visit, "%s, but only in part", action->what.data);
     visit->query.id = html_text_at(plan, "to");
+    visit->query.subject = html_text_at(plan, "plan-id");
     visit->query.value = blocked > 0 ? STR("partial") : STR("");
     visit->title = STR("The plan of the restore");
 }
@@ -215,13 +216,16 @@ bool action__plan_restore_to(struct action *action)
                                 STR_ARG(visit_moment_text(visit)));
     action->target = path_of(visit, "restore");
     action->leads_to = after_restore;
-    if (action->acts && action->query->id.size == 0)
+    action->plans_again = true;
+    if (action->acts && (action->query->id.size == 0 || action->query->subject.size == 0))
         return action__refuse(visit, 400, "nothing was done: open the plan of the restore first");
     json_writer_init(&w, &action->body);
     jw_object(&w);
     jw_put_str(&w, "to", action->acts ? action->query->id : visit->moment);
     jw_put_bool(&w, "dry-run", !action->acts);
     jw_put_bool(&w, "partial", str_is(action->query->value, "partial"));
+    if (action->acts)
+        jw_put_str(&w, "plan-id", action->query->subject);
     if (!changes_put_scope(visit, &w))
         return false;
     jw_end(&w);

@@ -67,12 +67,14 @@ bool action__plan_rollback(struct action *action)
         {STR("main"), "branch", to},
         {visit_printf(visit, REF_UNDO_TAG, head->id), "tag", head, REF_UNDO_MS}};
     action->what = visit_printf(visit, "%s to %s", action->what.data, describe(visit, to).data);
+    size_t undone = table_history_fork(&history, head, to, visit->arena).count;
     action->means =
         visit_printf(visit,
-                     "Readers then see the rows of that snapshot, and the table keeps its "
+                     "It undoes %zu commit%s. Readers then see the rows of that snapshot, and the "
+                     "table keeps its "
                      "present columns. For 7 days the tag %s keeps the present snapshot, "
                      "so that you can return to it.",
-                     moves[1].ref.data)
+                     undone, plural((int64_t)undone), moves[1].ref.data)
             .data;
     write_moves(action, &history, moves, COUNTOF(moves));
     return true;

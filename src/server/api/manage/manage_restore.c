@@ -11,6 +11,8 @@
  * R3  Once the entry is applied, no failure may claim that the restore has not happened.
  * R4  A restore that was evaluated is not passed on to the next leader. It may be the reason for
  *     the change, and would then unseat one leader after the other.
+ * R5  A restore whose confirmed plan is outdated goes on as a dry run, so that its refusal has the
+ *     new plan.
  */
 #include "server/api/forward.h"
 #include "server/api/manage/manage_points.h"
@@ -32,7 +34,7 @@ struct restoring {
     struct buf refusals; /* of struct restore_refusal */
     struct str user;
     unsigned delta_tries, held_tries;
-    bool was_evaluated;
+    bool was_evaluated, is_outdated;
     size_t awaited; /* number of versions of result.await whose files exist */
     struct publisher_wait wait;
     status (*work)(struct restoring *self); /* of the job on the pool, and what follows it */
@@ -143,7 +145,14 @@ static status rehearse(struct restoring *self)
     status result = command_evaluate(&command, &entry, &call->diag); /* R1 */
     checking_report_write(&call->api->checking, command.was_refused, result);
     TRY(result);
-    return manage__write_restored(call, &self->request, &self->result);
+    if (!self->is_outdated)
+        return manage__write_restored(call, &self->request, &self->result);
+    call->http = 409;
+    buf_str(&call->answer, STR("{\"error\":{\"message\":\"" RESTORE_OUTDATED
+                               "\",\"type\":\"CommitFailedException\",\"code\":409},\"plan\":"));
+    TRY(manage__write_restored(call, &self->request, &self->result));
+    buf_byte(&call->answer, '}');
+    return OK;
 }
 
 static void snapshot_ready(struct http_exchange *exchange)
@@ -157,6 +166,18 @@ static void snapshot_ready(struct http_exchange *exchange)
     call->snapshot = call->read.snapshot;
     call->session = call->snapshot->meta.applied_index;
     run_on_pool(call->flow, DRY_RUNS, rehearse, finish);
+}
+
+/* R5 */
+static void plan_again(struct http_exchange *exchange)
+{
+    struct manage_call *call = exchange->user;
+    struct restoring *self = call->flow;
+    diag_reset(&call->diag);
+    self->delta = (struct catalog_delta){.is_shared = true};
+    buf_clear(&self->refusals);
+    self->is_outdated = self->request.is_dry_run = true;
+    reading_start(call->api->node, exchange, &call->read, &call->diag, snapshot_ready);
 }
 
 /* --- after the entry --- */
@@ -364,6 +385,10 @@ static void evaluated(struct node_task *task, status result, struct kv_snapshot 
     } else if (result.code == STATUS_UNAVAILABLE && self->delta.is_waiting) {
         diag_reset(&call->diag);
         run_on_pool(self, DELTA_COMMITS, prepare_delta, delta_prepared);
+    } else if (result.code == STATUS_COMMIT_FAILED && self->result.is_outdated) {
+        kv_snapshot_close(snapshot);
+        call->snapshot = NULL;
+        http_exchange_post(call->exchange, plan_again);
     } else if (result.code == STATUS_NOT_LEADER && self->was_evaluated) { /* R4 */
         diag_reset(&call->diag);
         call->result = FAIL(&call->diag, COMMIT_FAILED,
@@ -392,7 +417,8 @@ static void submit(struct restoring *self)
 
 static status read_request(struct restoring *self)
 {
-    static const char *const known[] = {"to", "namespace", "table", "dry-run", "partial", NULL};
+    static const char *const known[] = {"to",      "namespace", "table", "dry-run",
+                                        "partial", "plan-id",   NULL};
     struct manage_call *call = self->call;
     struct restore_request *request = &self->request;
     bool found = false;
@@ -404,6 +430,7 @@ static status read_request(struct restoring *self)
                       &found));
     TRY(json_opt_bool(call->body, "partial", "a restore", &call->diag, &request->is_partial,
                       &found));
+    TRY(json_opt_str(call->body, "plan-id", "a restore", &call->diag, &request->plan_id, &found));
     return writing_fence(call->exchange, &call->diag, &call->lock_fence);
 }
 

@@ -168,6 +168,7 @@ status manage__write_restored(struct manage_call *call, const struct restore_req
     jw_put_bool(&report.w, "dry-run", request->is_dry_run);
     jw_put_str(&report.w, "to", result->plan.moment.pinned);
     jw_put_u64(&report.w, "to-ms", hlc_ms(moment.stamp));
+    jw_put_cstr(&report.w, "plan-id", result->plan_id);
     if (!request->is_dry_run)
         jw_put_nonempty(&report.w, "undo-point", result->undo_point);
     arena_init(&scratch, allocator_heap(), SCRATCH_BYTES);

@@ -1545,6 +1545,30 @@ security:
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ChangeCount"}}}}
         default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/restrictions":
+    "post":
+      operationId: "listRestrictions"
+      "tags": ["Access"]
+      summary: "Lists the restrictions that wait on the free names in a warehouse or a namespace."
+      x-access-rule: "RESTRICTION_LIST"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/RestrictionTarget"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/RestrictionList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/access/restrictions/remove":
+    "post":
+      operationId: "removeRestrictions"
+      "tags": ["Access"]
+      summary: "Removes the restrictions that wait on the name of a namespace, a table or a view."
+      x-access-rule: "RESTRICTION_REMOVE"
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/RestrictionTarget"}}}
+      responses:
+        "204": {"description": "Success"}
+        default: {"$ref": "#/components/responses/Error"}
   "/management/v1/access/grants":
     "post":
       operationId: "listGrants"
@@ -3353,8 +3377,9 @@ components:
       "type": "object"
       description: "What a restore has done, or would do."
       additionalProperties: true
-      required: ["dry-run", "to", "to-ms", "steps", "left", "pipelines", "notes"]
+      required: ["plan-id", "dry-run", "to", "to-ms", "steps", "left", "pipelines", "notes"]
       properties:
+        plan-id: {"type": "string", "description": "It changes whenever the restore would do something else."}
         dry-run: {"type": "boolean"}
         "to": {"type": "string", "description": "This text means the same moment in every later request."}
         "to-ms": {"type": "integer", "format": "int64"}
@@ -3385,6 +3410,7 @@ components:
         "table": {"type": "string", "description": "It names a table or a view, and needs a namespace."}
         dry-run: {"type": "boolean", "description": "True only reports what the restore would do."}
         partial: {"type": "boolean", "description": "True restores the other objects if some tables or views cannot be set back. Otherwise the answer is 409."}
+        plan-id: {"type": "string", "description": "Pass that of a dry run. If the restore would now do anything else, the answer is 409, with the new Restoration as plan."}
     RestoreStep:
       "type": "object"
       description: "An object that the restore changes, with its name afterwards. A dropped object has its last name."
@@ -3430,6 +3456,32 @@ components:
         paused: {"type": "boolean", "description": "It is true if the pipeline was running, and the restore pauses it."}
         "left": {"type": "string", "description": "It says why the offsets and the tables of the pipeline stay as they are."}
         "note": {"type": "string"}
+    RestrictionList:
+      "type": "object"
+      description: "The names on which restrictions wait."
+      additionalProperties: true
+      required: ["restrictions"]
+      properties:
+        restrictions: {"type": "array", "items": {"$ref": "#/components/schemas/Restrictions"}}
+    RestrictionTarget:
+      "type": "object"
+      description: "A name, or the place in which to look for names."
+      additionalProperties: true
+      required: ["on"]
+      properties:
+        "on": {"$ref": "#/components/schemas/AccessObject"}
+    Restrictions:
+      "type": "object"
+      description: "What the next object with this name will get."
+      additionalProperties: true
+      required: ["on", "since", "forbids", "policies", "protected"]
+      properties:
+        "on": {"allOf": [{"$ref": "#/components/schemas/AccessObject"}], "description": "Tables and views share their names, so both have the type table."}
+        "since": {"type": "string"}
+        forbids: {"type": "array", "items": {"$ref": "#/components/schemas/Statement"}}
+        policies: {"type": "array", "items": {"$ref": "#/components/schemas/WaitingPolicy"}}
+        protected: {"type": "boolean"}
+        encryption-key: {"type": "string", "description": "A table without the property encryption.key-id cannot take the name."}
     Resumption:
       "type": "object"
       description: "How a pipeline continues."
@@ -3551,6 +3603,7 @@ components:
         "on": {"$ref": "#/components/schemas/AccessObject"}
         grant-option: {"type": "boolean"}
         condition: {"$ref": "#/components/schemas/GrantCondition"}
+        inherited: {"type": "boolean", "description": "True means that the object has this forbid from an earlier object."}
     StorageProfile:
       "type": "object"
       description: "How tarn reaches a store; docs/operations/storage.md explains the fields. In a hand-written update, null removes a field."
@@ -3841,6 +3894,14 @@ components:
         accepted-ms: {"type": "integer", "format": "int64", "description": "Files that were written again up to this time are accepted. It is 0 if there are none."}
         copied-ms: {"type": "integer", "format": "int64", "description": "A copy or a replica may have restored files up to this time. It is 0 if none has run."}
         awaits-restore: {"type": "boolean", "description": "The last check has found damage, so a file that was written since counts as restored if it agrees with its manifest."}
+    WaitingPolicy:
+      "type": "object"
+      description: "The name of a policy."
+      additionalProperties: true
+      required: ["namespace", "name"]
+      properties:
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "name": {"type": "string"}
     Warehouse:
       "type": "object"
       description: "A warehouse."
