@@ -45,14 +45,15 @@ static struct str scale_of(struct str decimal)
     return str_from_pos(decimal, (size_t)(str_find(decimal, ',') + 1));
 }
 
-/* Such a cast keeps each value, or fails by itself. */
+/* Such a cast keeps each value. */
 static bool is_safe(struct str to, struct str from)
 {
     if (str_starts(to, STR("DECIMAL(")) && str_starts(from, STR("DECIMAL(")))
-        return str_eq(scale_of(to), scale_of(from));
-    return (str_is(to, "DOUBLE") && str_is(from, "FLOAT")) ||
-           ((str_is(to, "BIGINT") || str_is(to, "INTEGER")) &&
-            (str_ends(from, STR("INT")) || str_ends(from, STR("INTEGER"))));
+        return str_eq(scale_of(to), scale_of(from)) &&
+               (to.size != from.size ? to.size > from.size : str_cmp(to, from) >= 0);
+    bool is_small = str_ends(from, STR("TINYINT")) || str_ends(from, STR("SMALLINT"));
+    return (str_is(to, "DOUBLE") && str_is(from, "FLOAT")) || (str_is(to, "INTEGER") && is_small) ||
+           (str_is(to, "BIGINT") && (is_small || str_ends(from, STR("INTEGER"))));
 }
 
 static bool is_timestamp(struct str type)
@@ -151,14 +152,16 @@ status conversion_write(const struct conversion *self, const struct column *to,
     if (to->kind == COLUMN_LEAF && from->kind == COLUMN_LEAF &&
         write_plain(self, target, source, value, sql))
         return OK;
-    TRY(TEXT_PRINTF(self->arena, converted, self->diag, "CAST(CAST(%.*s AS %.*s) AS %.*s)",
+    /* A failed cast gives a null, so that the message below names the column. */
+    TRY(TEXT_PRINTF(self->arena, converted, self->diag, "TRY_CAST(CAST(%.*s AS %.*s) AS %.*s)",
                     STR_ARG(value), STR_ARG(between), STR_ARG(target)));
     TRY(TEXT_PRINTF(self->arena, what, self->diag,
                     "has a value that would change in the table: ' || "
                     "left(CAST(%.*s AS VARCHAR), 100)",
                     STR_ARG(value)));
     buf_printf(
-        sql, "CASE WHEN CAST(CAST(%.*s AS %.*s) AS %.*s) IS NOT DISTINCT FROM %.*s THEN %.*s ELSE ",
+        sql,
+        "CASE WHEN TRY_CAST(CAST(%.*s AS %.*s) AS %.*s) IS NOT DISTINCT FROM %.*s THEN %.*s ELSE ",
         STR_ARG(converted), STR_ARG(between), STR_ARG(source), STR_ARG(value), STR_ARG(converted));
     conversion_write_error(self->name, what.data, sql);
     buf_str(sql, STR(" END"));
