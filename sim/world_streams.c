@@ -135,6 +135,9 @@ static status write_change(struct pipelines_context *context, const struct wish 
     uint64_t ids[CATALOG_NAMESPACE_LEVELS_MAX + 1];
     size_t count = 0;
     int64_t head = 0;
+    /* A compaction adds no rows, so one before the first commit must raise no question. */
+    const char *operation =
+        wish->what == COMMIT ? "\"append\"" : "\"replace\",\"total-records\":\"0\"";
     TRY(catalog_lookup(context->catalog, context->warehouse.id, CATALOG_OBJECT_TABLE, &table, ids,
                        &count));
     TRY(catalog_main_branch(context->catalog, context->warehouse.id, ids[1], &head, NULL));
@@ -144,14 +147,13 @@ static status write_change(struct pipelines_context *context, const struct wish 
         buf_printf(out, "\"parent-snapshot-id\":%" PRId64 ",", head);
     buf_printf(out,
                "\"snapshot-id\":%d,\"sequence-number\":%" PRIu64 ",\"timestamp-ms\":%" PRId64 ","
-               "\"manifest-list\":\"file:///lake/list.avro\",\"summary\":{\"operation\":\"%s\","
+               "\"manifest-list\":\"file:///lake/list.avro\",\"summary\":{\"operation\":%s,"
                "\"task\":\"%d\",\"fence\":\"%" PRIu64 "\",\"partition\":\"%d\","
                "\"from\":\"%" PRIu32 "\",\"next\":\"%" PRIu32 "\"}}},"
                "{\"action\":\"set-snapshot-ref\",\"ref-name\":\"main\",\"type\":\"branch\","
                "\"snapshot-id\":%d}]}]",
-               wish->snapshot, context->jobs->index, catalog_now_ms(context->catalog),
-               wish->what == COMMIT ? "append" : "replace", wish->task, wish->token,
-               wish->partition, wish->from, wish->next, wish->snapshot);
+               wish->snapshot, context->jobs->index, catalog_now_ms(context->catalog), operation,
+               wish->task, wish->token, wish->partition, wish->from, wish->next, wish->snapshot);
     return OK;
 }
 

@@ -109,6 +109,7 @@ class Bench:
         self.call(PIPELINES, {"name": "t", "brokers": self.broker.address, "topics": ["changes"],
                               "namespace": ["db"], "table": "t", "key": ["id"],
                               "freshness-ms": options.freshness_ms})
+        self.call(f"{PIPELINES}/t/resume", {"from": "same"})  # the table has rows already
         self.until_committed(1)
         built = cpu_seconds(worker.pid)
         self.tell("rebuild_seconds", time.monotonic() - began, "s")

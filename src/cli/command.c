@@ -209,7 +209,7 @@ static const struct {
     {"pipeline",
      "",
      {"from", 0, "ANSWER",
-      "to a question: earliest, latest, same or reject; to unfilled columns: filled"}},
+      "earliest, latest, same, reject, recreate or filled; `tarn pipeline get` explains them"}},
     {"pipeline", "", {"force", 0, "", "also roll back what other writers have committed since"}},
     {"pipeline", "", {"follow", 'f', "", "show it again every two seconds until stopped"}},
     {"debug",

@@ -289,7 +289,9 @@ def test_a_dropped_table_is_not_recreated_unasked(target: Target) -> None:
 
     assert target.v1("DELETE", TABLES + "/clicks").status == 204
     assert_error(worker.create(), *FENCED, "dropped or renamed")
-    ask(target, "POST", P + "/clicks/resume", {"from": "same"})
+    assert_error(manage(target, "POST", P + "/clicks/resume", {"from": "same"}), 409,
+                 text="can still be restored")
+    ask(target, "POST", P + "/clicks/resume", {"from": "recreate"})
     assert Reader(target).create().status == 200, "its owner has accepted the loss"
 
 

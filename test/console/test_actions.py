@@ -75,6 +75,25 @@ def test_each_action_works_and_is_recorded(group: Group) -> None:
                           "OBJECT_UNDROP"], done)
 
 
+def test_a_pipeline_offers_to_restore_its_dropped_table(group: Group) -> None:
+    admin = showcase.guarded(group)
+    showcase.make_tables(admin)
+    visitor = admin.visitor()
+    page = address("pipeline", warehouse="lake", name="clicks")
+    admin.post(MANAGE + "/warehouse/lake/pipelines", {
+        "name": "clicks", "brokers": "127.0.0.1:1", "topics": ["clicks"], "namespace": ["shop"],
+        "table": "orders"})
+    visitor.act(visitor.get(page).shows("has rows already").links["Answer same"])
+    admin.send("DELETE", "/v1/lake/namespaces/shop/tables/orders")
+    task = showcase.claim(admin, "streams")
+    admin.post(CLICKS + "/report", {"task": task["id"], "fence": task["fence"]})
+    links = visitor.get(page).links
+    expect("Answer same" not in links and "Answer recreate" in links, links)
+    visitor.act(links["Restore the table"])
+    visitor.act(visitor.get(page).links["Answer same"])
+    expect(admin.send("GET", CLICKS)[1]["state"] == "running", "it runs again")
+
+
 def test_rollbacks_tags_and_policies(group: Group) -> None:
     admin = showcase.guarded(group)
     pages = showcase.fill(admin)

@@ -145,7 +145,10 @@ def pipeline(lake):
     try:
         lake.call("POST", "/management/v1/warehouse/lake/pipelines", {
             "name": "p", "brokers": kafka.address, "topics": [kafka.create_topic("t", 1)],
-            "namespace": ["ns"], "table": "t", "freshness-ms": 1000})
+            "namespace": ["ns"], "table": "t", "freshness-ms": 1000,
+            "start": "latest"})  # so it does not ask about the rows of the other writers
+        until(lambda: lake.call("GET", "/management/v1/warehouse/lake/pipelines/p")["partitions"],
+              "the pipeline has found the topic's end", 120)
 
         def append(one):
             kafka.produce("t", [json.dumps({"id": one})])

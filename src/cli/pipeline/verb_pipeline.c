@@ -114,16 +114,21 @@ static struct str lag_of(struct cli *cli, const struct json *pipeline, const str
 
 /* --- why it is stalled --- */
 
-static void propose_answers(struct cli *cli, FILE *file, struct str name, struct str kind)
+static void propose_answers(struct cli *cli, FILE *file, const struct json *pipeline)
 {
     const char *flag = pipeline__warehouse_flag(cli);
-    if (str_is(kind, "table-changed"))
+    const struct json *question = json_get(pipeline, "question");
+    struct str name = json_text(pipeline, "name");
+    if (json_get(question, "dropped") != NULL)
+        fprintf(file, "  tarn undrop restore %.*s%s  # restore the table, and then answer same\n",
+                STR_ARG(json_text(question, "dropped")), flag);
+    else if (str_is(json_text(question, "kind"), "table-changed"))
         fprintf(file,
                 "  tarn pipeline rewind %.*s --to-snapshot ID%s  # after a rollback: read the lost "
-                "rows again\n"
-                "  tarn undrop list%s  # after a drop: restore the table first, and answer same\n",
-                STR_ARG(name), flag, flag);
-    for (const struct pipelines_answer *at = NULL; (at = pipelines_next_answer(kind, at)) != NULL;)
+                "rows again\n",
+                STR_ARG(name), flag);
+    for (const struct pipelines_answer *at = NULL;
+         (at = pipelines_next_answer(pipeline, at)) != NULL;)
         fprintf(file, "  tarn pipeline resume %.*s --from %s%s  # %s\n", STR_ARG(name), at->from,
                 flag, at->effect);
 }
@@ -176,15 +181,6 @@ static void explain_unfilled(struct cli *cli, FILE *file, const struct json *pip
             STR_ARG(name), pipeline__warehouse_flag(cli));
 }
 
-static void warn(FILE *file, const struct json *pipeline)
-{
-    if (json_text(pipeline, "warning").size == 0)
-        return;
-    fputs("warning: ", file);
-    print_safe(file, json_text(pipeline, "warning"));
-    fputc('\n', file);
-}
-
 static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
 {
     const struct json *question = json_get(pipeline, "question");
@@ -198,7 +194,7 @@ static void explain(struct cli *cli, FILE *file, const struct json *pipeline)
         fputs(question != NULL ? " is blocked: " : " is stalled: ", file);
         print_safe(file, why);
         fputs(question != NULL ? "\nanswer with one of:\n" : "\n", file);
-        propose_answers(cli, file, name, json_text(question, "kind"));
+        propose_answers(cli, file, pipeline);
     } else if (str_is(json_text(pipeline, "state"), "paused")) {
         fprintf(file, "%.*s is paused: `tarn pipeline resume %.*s%s` resumes it\n", STR_ARG(name),
                 STR_ARG(name), pipeline__warehouse_flag(cli));
@@ -213,7 +209,6 @@ int pipeline__done(struct cli *cli, const char *action, const char *name, const 
         return CLI_OK;
     }
     int exit_code = print_done(cli, action, name);
-    warn(cli->err, reply->json);
     if (cli->format == CLI_JSON || cli->dry_run)
         return exit_code;
     if (json_get(reply->json, "question") != NULL)
@@ -310,7 +305,6 @@ int cli_pipeline_get(struct cli *cli)
     print_line(cli, "replay",
                json_bool_or(pipeline, "replay-wanted", false) ? STR("wanted") : STR(""));
     print_tasks(cli, pipeline);
-    warn(cli->out, pipeline);
     explain(cli, cli->out, pipeline);
     return CLI_OK;
 }

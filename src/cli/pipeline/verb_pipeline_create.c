@@ -46,6 +46,8 @@ static const struct member {
                {"key-format", "key-format", TEXT},
                {"time-unit", "time-unit", TEXT},
                {"on-reject", "on-reject", TEXT},
+               {"on-doubt", "on-doubt", TEXT},
+               {"placeholder", "placeholder", TEXT},
                {"csv-columns", "csv-columns", LIST},
                {"csv-delimiter", "csv-delimiter", TEXT},
                {"route-by", "route-by", TEXT},
@@ -364,7 +366,8 @@ int cli_pipeline_create(struct cli *cli)
                                    buf_view(&body), taken, &reply);
     if (exit_code == CLI_OK)
         exit_code = pipeline__done(cli, action, name, &reply);
-    if (exit_code == CLI_OK && cli->format != CLI_JSON && fflush(cli->out) == 0)
+    if (exit_code == CLI_OK && cli->format != CLI_JSON &&
+        json_get(reply.json, "question") == NULL && fflush(cli->out) == 0)
         fprintf(cli->err, "`tarn pipeline lag %s --follow%s` shows its progress\n", name,
                 pipeline__warehouse_flag(cli));
     return exit_code;

@@ -7,6 +7,8 @@
  * C2  A request that was answered before gets that answer, although its `from` is old by now.
  * C3  A commit that has lost a race is never put after the winner by the server: the worker may
  *     have to look at the winner's rows.
+ * C4  A commit that raises a question is refused whole, so no reader sees its rows before the
+ *     answer.
  */
 #include "state/catalog/lookup.h"
 #include "state/jobs/jobs_bugs.h"
@@ -299,21 +301,52 @@ static status follow(struct commit *commit, const struct catalog_response *respo
 
 /* --- the request --- */
 
-static status block_if_lost(struct commit *commit)
+static status find_loss(struct commit *commit, struct str *out_text)
 {
-    struct str lost = STR("");
     /* An empty table in place of a dropped one would show its readers no rows, and no error. */
     if (commit->created.size > 0)
-        TRY(tables__check(commit->context, commit->pipeline, commit->created, &lost));
-    for (size_t i = 0; i < commit->change_count && lost.size == 0; i++)
-        TRY(tables__check(commit->context, commit->pipeline, commit->changes[i].table, &lost));
-    if (lost.size == 0)
+        TRY(tables__check(commit->context, commit->pipeline, commit->created, out_text));
+    for (size_t i = 0; i < commit->change_count && out_text->size == 0; i++)
+        TRY(tables__check(commit->context, commit->pipeline, commit->changes[i].table, out_text));
+    return OK;
+}
+
+static status find_question(struct commit *commit, enum pipelines_question *out,
+                            struct str *out_text)
+{
+    struct pipelines_context *context = commit->context;
+    size_t count = commit->change_count;
+    struct pipelines_change *claimed; /* a copy, because the history must not get the claims */
+    *out = PIPELINES_TABLE_CHANGED;
+    TRY(find_loss(commit, out_text));
+    if (out_text->size > 0 || commit->json == NULL)
         return OK;
-    TRY(pipelines__block(commit->context, commit->pipeline, PIPELINES_TABLE_CHANGED, STR(""),
-                         lost));
+    TRY(ALLOCATE(context->catalog->arena, claimed, count + 1, context->catalog->diag));
+    for (size_t i = 0; i < count; i++) {
+        claimed[i] = commit->changes[i];
+        TRY(tables__claim(context, commit->pipeline, json_get(commit->json, "tables"),
+                          &claimed[i]));
+    }
+    *out = PIPELINES_EXISTING_TABLE;
+    TRY(first_use__check_commit(context, commit->pipeline, claimed, count, out_text));
+    if (out_text->size > 0)
+        return OK;
+    *out = PIPELINES_DIFFERS;
+    return doubts__check_commit(context, commit->pipeline, claimed, count, out_text);
+}
+
+/* C4 */
+static status block_if_asked(struct commit *commit)
+{
+    enum pipelines_question question;
+    struct str text = STR("");
+    TRY(find_question(commit, &question, &text));
+    if (text.size == 0)
+        return OK;
+    TRY(pipelines__block(commit->context, commit->pipeline, question, STR(""), text));
     commit->writer->has_blocked = true;
     return FAIL(commit->context->catalog->diag, FENCED, "the pipeline is blocked: %.*s",
-                STR_ARG(lost));
+                STR_ARG(text));
 }
 
 static status check(struct commit *commit, const struct catalog_request *request)
@@ -347,7 +380,7 @@ static status check_first(struct commit *commit, const struct catalog_request *r
     TRY(move_offsets(commit, &past));
     kv_batch_rewind(catalog->batch, mark);
     commit->counts.bytes = 0;
-    return block_if_lost(commit);
+    return block_if_asked(commit);
 }
 
 status pipelines_mutate(struct pipelines_writer *writer, const struct catalog_request *request,

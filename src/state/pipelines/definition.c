@@ -18,7 +18,8 @@ static const char *const registry_apis[] = {"confluent", "apicurio", "glue", NUL
 static const char *const key_formats[] = {"auto", "string", "bytes",  "short", "int",
                                           "long", "float",  "double", "uuid",  NULL};
 static const char *const time_units[] = {"", "s", "ms", "us", "ns", NULL};
-static const char *const on_rejects[] = {"table", "stop", NULL};
+static const char *const on_rejects[] = {"", "table", "stop", NULL};
+static const char *const on_doubts[] = {"stop", "report", NULL};
 static const char *const parts[] = {"topic", "partition", "offset", "timestamp",
                                     "key",   "headers",   NULL};
 /* The first list of each pair is what release 0.2 knew. */
@@ -35,7 +36,8 @@ static const char *const members[] = {
 static const char *const later_members[] = {
     "token-url", "token-scope", "aws-region", "kafka-settings", "registry-api", "registry-context",
     "registry-token-url", "registry-token-scope", "key-format", "time-unit", "on-reject",
-    "pulsar-admin", "pulsar-namespace", "pulsar-subscription", "rename", "drop", "flatten", NULL};
+    "pulsar-admin", "pulsar-namespace", "pulsar-subscription", "rename", "drop", "flatten",
+    "on-doubt", "placeholder", NULL};
 /* clang-format on */
 
 struct reading {
@@ -477,6 +479,10 @@ static status read_format(const struct reading *r, struct pipeline_definition *d
     TRY(read_registry(r, d));
     TRY(read_texts(r, "csv-columns", COLUMNS_MAX, &d->csv_columns));
     TRY(read_text(r, "csv-delimiter", 1, &delimiter));
+    TRY(read_text(r, "placeholder", PIPELINE_PLACEHOLDER_MAX, &d->placeholder));
+    if (str_starts(d->placeholder, STR("hex:")))
+        return FAIL(r->diag, INVALID,
+                    "\"placeholder\" of a pipeline is the text itself, and not its bytes in hex");
     d->format = (enum pipeline_format)format;
     d->csv_delimiter = delimiter.size > 0 ? delimiter.data[0] : ',';
     d->key_format = (enum pipeline_key_format)key_format;
@@ -548,11 +554,15 @@ static status read_columns(const struct reading *r, struct pipeline_definition *
 static status read_tables(const struct reading *r, struct pipeline_definition *d)
 {
     bool found;
-    int on_reject;
+    int on_reject, on_doubt;
     TRY(read_word(r, "on-reject", on_rejects, &on_reject));
-    d->stops_on_reject = on_reject == 1;
+    TRY(read_word(r, "on-doubt", on_doubts, &on_doubt));
     TRY(read_names(r, d));
     TRY(read_columns(r, d));
+    d->stops_on_doubt = on_doubt == 0;
+    /* With a key, a rejected message leaves an outdated or a deleted row in the table. */
+    d->stops_on_reject =
+        on_reject == 0 ? d->stops_on_doubt && pipeline_follows_keys(d) : on_reject == 2;
     TRY(json_opt_bool(r->object, "create-tables", "a pipeline", r->diag, &d->creates, &found));
     TRY(json_opt_bool(r->object, "evolve-schema", "a pipeline", r->diag, &d->evolves, &found));
     TRY(read_number(r, "freshness-ms", 1000, 86400000, &d->freshness_ms));
@@ -609,4 +619,9 @@ bool pipeline_definition_needs_0_4_3(const struct json *object)
     return json_get(object, "rename") != NULL || json_get(object, "drop") != NULL ||
            json_get(object, "flatten") != NULL ||
            (timefmt_read_typed(start, &ms) && !timefmt_read(start, &ms));
+}
+
+bool pipeline_definition_needs_0_5_1(const struct json *object)
+{
+    return json_get(object, "on-doubt") != NULL || json_get(object, "placeholder") != NULL;
 }

@@ -17,6 +17,7 @@ enum {
     PIPELINE_TASKS_MAX = 64,
     PIPELINE_KEY_MAX = 16, /* columns of a key */
     PIPELINE_RULES_MAX = 256,
+    PIPELINE_PLACEHOLDER_MAX = 255,
     PIPELINE_DEFINITION_MAX = 65536,
     PIPELINE_SUBSCRIPTION_SIZE = 512
 };
@@ -128,6 +129,7 @@ struct pipeline_definition {
     char csv_delimiter;
     const struct pipeline_rule *rules; /* in the arena */
     size_t rule_count;
+    struct str placeholder; /* a connector's own text for a value that the database did not send */
 
     /* The member "secrets". The server stores it sealed, and gives it only to workers. */
     struct str sasl_password, client_key, client_key_password, registry_password, registry_token;
@@ -139,6 +141,7 @@ struct pipeline_definition {
     struct str rejected_table;    /* for messages that cannot be understood; in the arena */
     bool creates, evolves;        /* tables are made; their schemas are changed */
     bool stops_on_reject;         /* a message that would be rejected is a question */
+    bool stops_on_doubt;          /* so is a reason why a table may differ from its source */
     bool parts[PIPELINE_PARTS];
     const struct json *key; /* names of columns: rows replace those with the same key */
     /* For tables that the pipeline makes. */
@@ -162,6 +165,8 @@ status pipeline_definition_check(const struct json *object, struct arena *arena,
 bool pipeline_definition_is_of_0_2(const struct json *object);
 /* Whether only programs from release 0.4.3 on can read it. */
 bool pipeline_definition_needs_0_4_3(const struct json *object);
+/* The same for release 0.5.1. */
+bool pipeline_definition_needs_0_5_1(const struct json *object);
 bool pipeline_is_pulsar(struct str brokers);
 /* Whether the text is a name that Kafka allows for a topic. */
 bool pipeline_is_topic(struct str name);
@@ -188,6 +193,7 @@ const char *pipeline_part_name(enum pipeline_part part);
 /* Sets `rules`. INVALID, NOMEM. */
 status pipeline_rules_read(const struct json *object, struct arena *arena, struct diag *diag,
                            struct pipeline_definition *out);
+bool pipeline_drops_fields(const struct pipeline_definition *definition);
 bool pipeline_has_same_rules(const struct pipeline_definition *a,
                              const struct pipeline_definition *b);
 

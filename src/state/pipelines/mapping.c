@@ -98,6 +98,14 @@ status pipeline_rules_read(const struct json *object, struct arena *arena, struc
     return OK;
 }
 
+bool pipeline_drops_fields(const struct pipeline_definition *definition)
+{
+    for (size_t i = 0; i < definition->rule_count; i++)
+        if (definition->rules[i].action == PIPELINE_DROP)
+            return true;
+    return false;
+}
+
 bool pipeline_has_same_rules(const struct pipeline_definition *a,
                              const struct pipeline_definition *b)
 {

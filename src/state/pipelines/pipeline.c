@@ -57,6 +57,9 @@ static status take_definition(struct pipelines_context *context, const struct js
     if (pipeline->definition.is_pulsar)
         TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_4, "a pipeline from Pulsar",
                                  catalog->diag));
+    if (pipeline_definition_needs_0_5_1(given))
+        TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_5_1,
+                                 "a pipeline with \"on-doubt\" or \"placeholder\"", catalog->diag));
     if (pipeline_definition_needs_0_4_3(given))
         TRY(cluster_version_need(catalog->view, CLUSTER_VERSION_0_4_3,
                                  "a pipeline that maps fields, or starts at a date or a local time",
@@ -90,6 +93,20 @@ static status check_start(const struct pipelines_context *context,
                 "latest");
 }
 
+/* Stores the definition, and starts the tasks unless a table needs a question first. */
+static status start(struct pipelines_context *context, struct pipelines_row *pipeline)
+{
+    struct str text = STR("");
+    TRY(pipelines__put_definition(context, pipeline));
+    if (pipeline->question == PIPELINES_EXISTING_TABLE) /* it was about the former definition */
+        pipelines__end_question(pipeline);
+    if (pipeline->question == PIPELINES_NO_QUESTION)
+        TRY(first_use__check_definition(context, pipeline, &text));
+    return text.size == 0
+               ? pipelines__restart(context, pipeline)
+               : pipelines__block(context, pipeline, PIPELINES_EXISTING_TABLE, STR(""), text);
+}
+
 status pipelines_create(struct pipelines_context *context, const struct json *definition,
                         struct str secrets)
 {
@@ -108,8 +125,7 @@ status pipelines_create(struct pipelines_context *context, const struct json *de
     if (count >= PIPELINES_COUNT_MAX)
         return FAIL(diag, ILLEGAL_ARGUMENT, "a warehouse has at most %d pipelines",
                     PIPELINES_COUNT_MAX);
-    TRY(pipelines__put_definition(context, &pipeline));
-    return pipelines__restart(context, &pipeline);
+    return start(context, &pipeline);
 }
 
 /* The offsets of other topics are kept for the day when they come back. Only workers match a
@@ -222,12 +238,15 @@ status pipelines_replace(struct pipelines_context *context, struct str name,
     TRY(release_tables(context, &pipeline, before.route_by));
     if (!pipeline_follows_keys(now))
         pipeline.missing_changes = 0;
+    if (pipeline_drops_fields(now) && !pipeline_has_same_rules(&before, now))
+        pipeline.reasons.count = 0; /* they may quote a value that is dropped from now on */
     if (now->topics != NULL || !str_eq(before.topic_pattern, now->topic_pattern))
         TRY(follow_topics(context, &pipeline));
     if (before.tasks != now->tasks)
         TRY(spread__anew(context, &pipeline));
-    TRY(pipelines__put_definition(context, &pipeline));
-    return pipelines__restart(context, &pipeline);
+    if (pipeline.partition_count == 0 && before.start != now->start)
+        pipeline.began_at_end = false;
+    return start(context, &pipeline);
 }
 
 status pipelines_delete(struct pipelines_context *context, struct str name)
@@ -283,8 +302,8 @@ static void answer_for(const struct pipelines_row *pipeline, struct str from,
 {
     if (str_is(from, "reject"))
         partition->rejects_before = pipeline->question_offset + 1;
-    if (pipeline->question >= PIPELINES_KEY_CHANGED) /* the topic is not in doubt */
-        return;
+    if (pipeline->question >= PIPELINES_KEY_CHANGED && !moves_offsets(from))
+        return; /* the topic is not in doubt */
     partition->mark = STR("");
     if (!moves_offsets(from))
         return;
@@ -322,13 +341,15 @@ static status answer(struct pipelines_context *context, struct pipelines_row *pi
     if (pipeline->question == PIPELINES_CLUSTER_CHANGED)
         pipeline->cluster_id = STR("");
     if (pipeline->question == PIPELINES_TABLE_CHANGED)
-        TRY(tables__forget(context, pipeline));
+        TRY(tables__accept(context, pipeline, str_is(from, "recreate")));
+    if (pipeline->question == PIPELINES_EXISTING_TABLE) {
+        TRY(first_use__accept(context, pipeline));
+        pipeline->began_at_end |= str_is(from, "latest");
+    }
     /* Earlier commits cannot be undone once the offsets or tables have changed (P4). */
     if (moves_offsets(from) || pipeline->question == PIPELINES_TABLE_CHANGED)
         TRY(history__clear(context, pipeline));
-    pipeline->question = PIPELINES_NO_QUESTION;
-    pipeline->question_topic = pipeline->question_text = STR("");
-    pipeline->question_offset = 0;
+    pipelines__end_question(pipeline);
     return OK;
 }
 
@@ -387,15 +408,22 @@ static status check_resume(const struct pipelines_row *pipeline, struct str from
                    ? OK
                    : FAIL(diag, INVALID, "this question needs \"from\" (same or reject): %.*s",
                           STR_ARG(pipeline->question_text));
+    if (pipeline->question == PIPELINES_TABLE_CHANGED && str_is(from, "recreate"))
+        return OK;
+    if (pipeline->question == PIPELINES_EXISTING_TABLE && pipeline->counts.commits == 0 && moves)
+        return str_is(from, "latest")
+                   ? OK
+                   : FAIL(diag, INVALID, "this question needs \"from\" (same or latest): %.*s",
+                          STR_ARG(pipeline->question_text));
     if (pipeline->question >= PIPELINES_KEY_CHANGED && moves)
         return FAIL(diag, INVALID, "this question is not about offsets: \"from\" is same");
     if (from.size > 0 && !moves && !str_is(from, "same"))
         return FAIL(diag, INVALID, "\"from\" is earliest, latest or same");
     if (is_blocked && from.size == 0 && offsets == NULL)
-        return FAIL(
-            diag, INVALID,
-            "the pipeline is blocked, so it needs \"from\" (earliest, latest or same): %.*s",
-            STR_ARG(pipeline->question_text));
+        return FAIL(diag, INVALID, "the pipeline is blocked, so it needs \"from\" (%s): %.*s",
+                    pipeline->question >= PIPELINES_KEY_CHANGED ? "such as same"
+                                                                : "earliest, latest or same",
+                    STR_ARG(pipeline->question_text));
     if (!is_blocked && moves)
         return FAIL(diag, INVALID,
                     "\"from\" answers the question of a blocked pipeline, and this one has none: "
@@ -404,6 +432,16 @@ static status check_resume(const struct pipelines_row *pipeline, struct str from
         return FAIL(diag, COMMIT_FAILED,
                     "the offsets of a running pipeline cannot be set: pause it first");
     return OK;
+}
+
+/* It answers only the question `differs`. A pause and any other question stay. */
+static status end_reports(struct pipelines_context *context, struct pipelines_row *pipeline)
+{
+    TRY(tables__are_filled(context, pipeline));
+    if (pipeline->question != PIPELINES_DIFFERS)
+        return pipelines__put(context, pipeline);
+    pipelines__end_question(pipeline);
+    return pipelines__restart(context, pipeline);
 }
 
 status pipelines_resume(struct pipelines_context *context, struct str name,
@@ -421,8 +459,8 @@ status pipelines_resume(struct pipelines_context *context, struct str name,
     if (request != NULL)
         TRY(json_opt_str(request, "from", "the request", diag, &from, &found));
     TRY(pipelines__list_of(context, request, "offsets", &offsets));
-    if (str_is(from, "filled") && offsets == NULL) /* whatever its state is, that stays */
-        return tables__are_filled(context, &pipeline);
+    if (str_is(from, "filled") && offsets == NULL)
+        return end_reports(context, &pipeline);
     TRY(check_resume(&pipeline, from, offsets, diag));
     if (pipeline.slots.count > 0)
         return OK;

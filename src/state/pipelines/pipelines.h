@@ -51,7 +51,10 @@ enum pipelines_question {
     /* These need CLUSTER_VERSION_0_3_3. */
     PIPELINES_DELETES_MISSED,
     PIPELINES_KEY_CHANGED,
-    PIPELINES_REJECTED
+    PIPELINES_REJECTED,
+    /* These need CLUSTER_VERSION_0_5_1. Only the catalog asks them. */
+    PIPELINES_EXISTING_TABLE,
+    PIPELINES_DIFFERS
 };
 
 /* A slot is the place of one task. Each partition belongs to one slot. */
@@ -96,8 +99,9 @@ struct pipelines_row {
     bool is_paused;
     uint64_t question; /* enum pipelines_question */
     struct str question_topic, question_text;
-    int64_t question_offset; /* of the message that would be rejected */
-    uint64_t trouble_ms;     /* when it last got a question or a problem */
+    int64_t question_offset;            /* of the message that would be rejected */
+    const struct json *question_tables; /* the names that `existing-table` is about; or NULL */
+    uint64_t trouble_ms;                /* when it last got a question or a problem */
     struct str cluster_id;
     uint64_t partition_count, table_count;
     struct pipelines_counts counts;
@@ -107,6 +111,8 @@ struct pipelines_row {
     uint64_t unfilled_tables; /* those with columns whose values earlier rows may lack */
     uint64_t unfilled_ms;     /* when a table has last got such a column */
     struct str doubts;        /* why any table may differ; needs CLUSTER_VERSION_0_4_1 */
+    struct str new_doubts;    /* those that no question has named yet */
+    bool began_at_end;        /* it has skipped all messages that were older than the pipeline */
     uint64_t last_commit_ms;
     uint64_t freshness_ms;     /* the age of the oldest message of the last commit, at that time */
     uint64_t replay, replayed; /* the last replay that was asked for, and that was done */
@@ -188,8 +194,7 @@ struct pipelines_health {
 };
 status pipelines_health(struct pipelines_context *context, const struct pipelines_row *pipeline,
                         uint64_t now_ms, struct pipelines_health *out);
-/* Writes the pipeline for people: never with its secrets. Before its first commit it has warnings
- * about its tables. */
+/* Writes the pipeline for people: never with its secrets. */
 status pipelines_show(struct pipelines_context *context, struct str name, uint64_t now_ms,
                       struct json_writer *w);
 
@@ -248,7 +253,9 @@ struct pipelines_answer {
     const char *question; /* "truncated" */
     const char *from;     /* "earliest" */
     const char *effect;
+    bool (*applies)(const struct json *pipeline); /* NULL: always */
 };
-/* Walks over the answers to a question: begin with NULL. NULL is the end. */
-const struct pipelines_answer *pipelines_next_answer(struct str question,
+/* Walks over the answers to the question of a pipeline, as pipelines_show has written it. Begin
+ * with NULL. NULL is the end. */
+const struct pipelines_answer *pipelines_next_answer(const struct json *pipeline,
                                                      const struct pipelines_answer *last);

@@ -75,6 +75,7 @@ const char *pipelines__question_name(uint64_t question);
 bool pipelines__names_partitions(uint64_t question);
 /* Whether rows may have what release 0.3.3 has added. */
 status pipelines__has_0_3_3(struct pipelines_context *context, bool *out);
+status pipelines__has_0_5_1(const struct pipelines_context *context, bool *out);
 
 /* pipeline.c: the first field that differs, among those that choose the server for a secret. NULL:
  * none. */
@@ -101,11 +102,14 @@ void catch_up__set(struct pipelines_partition *partition, uint64_t time_ms);
 
 /* --- tasks.c --- */
 
-/* Cancels the tasks, makes new ones if the pipeline runs (P3), and writes the pipeline. */
+/* Cancels the tasks, makes new ones if the pipeline runs (P3), and writes the pipeline. New doubts
+ * become its question if it has no other. */
 status pipelines__restart(struct pipelines_context *context, struct pipelines_row *pipeline);
 status pipelines__cancel_tasks(struct pipelines_context *context, struct pipelines_row *pipeline);
 status pipelines__block(struct pipelines_context *context, struct pipelines_row *pipeline,
                         enum pipelines_question question, struct str topic, struct str text);
+/* The caller restarts the pipeline. */
+void pipelines__end_question(struct pipelines_row *pipeline);
 /* The slot of a task whose fence holds. FENCED. */
 status pipelines__slot(struct pipelines_context *context, const struct pipelines_row *pipeline,
                        uint64_t task, uint64_t fence, uint32_t *out);
@@ -154,7 +158,10 @@ struct pipelines_change {
     /* The worker gives these two their meaning. They need CLUSTER_VERSION_0_4_1. */
     uint64_t warned;   /* bits: the warnings that are given only once */
     uint64_t key_test; /* whether the keys of messages are those of their rows; 0: not known */
-    bool is_emptied;   /* by this commit; never stored */
+    /* These three need CLUSTER_VERSION_0_5_1, and end with the table's next commit. */
+    struct str asked, asked_why; /* the part of `unfilled` and `why` that a question has named */
+    bool is_dropped;             /* a person knows that, and has let the other tables go on */
+    bool is_emptied;             /* by this commit; never stored */
 };
 extern const struct fields tables__change_fields;
 struct key tables__key(const struct pipelines_context *context,
@@ -165,6 +172,13 @@ status tables__set(struct pipelines_context *context, struct pipelines_row *pipe
 /* Sets `id`, `snapshot` and `ordinal` to those of the table now. */
 status tables__look(struct pipelines_context *context, const struct pipelines_row *pipeline,
                     struct pipelines_change *change);
+/* Finds the row of a watched table. If there is none, *out has the table's name and id, and no
+ * snapshot to keep. */
+status tables__find(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                    struct str table, struct pipelines_change *out, bool *out_found);
+/* Makes the table one of the pipeline's, if it exists. The pipeline has no rows to lose there. */
+status tables__adopt(struct pipelines_context *context, struct pipelines_row *pipeline,
+                     struct str table);
 /* Records that the table must keep `snapshot` in its lineage. */
 status tables__watch(struct pipelines_context *context, struct pipelines_row *pipeline,
                      const struct pipelines_change *change);
@@ -183,8 +197,14 @@ status tables__release(struct pipelines_context *context, const struct pipelines
                        struct pipelines_change *watched);
 /* A person says that no table has unfilled columns any more. */
 status tables__are_filled(struct pipelines_context *context, struct pipelines_row *pipeline);
-/* Watches no table any more. What was said about their columns becomes a doubt. */
-status tables__forget(struct pipelines_context *context, struct pipelines_row *pipeline);
+/* Takes the tables as they are now. What was said about their columns becomes a doubt. Unless it
+ * `recreates` them, the pipeline will not replace dropped tables that can be restored.
+ * COMMIT_FAILED: that leaves it without a table. */
+status tables__accept(struct pipelines_context *context, struct pipelines_row *pipeline,
+                      bool recreates);
+/* The first watched table that can be restored, and whose name is free. Its id is 0 if none is. */
+status tables__find_dropped(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            struct pipelines_change *out);
 /* After the definition has got another "table" or "namespace": goes on watching the tables that
  * only have a new name. *out_has_others: some messages now go to another table than before. */
 status tables__follow_names(struct pipelines_context *context, struct pipelines_row *pipeline,
@@ -199,9 +219,31 @@ status tables__check_some(struct pipelines_context *context, const struct pipeli
 /* --- doubts.c --- */
 
 status doubts__can_be_stored(const struct pipelines_context *context, bool *out);
-/* The reason is `why`, followed by `names`. The caller writes the pipeline. */
+/* The reason is `why`, followed by `names`. The caller restarts the pipeline, which then asks. */
 status doubts__add(struct pipelines_context *context, struct pipelines_row *pipeline,
                    const char *why, struct str names);
+/* The same for a reason that needs no question. */
+status doubts__keep(struct pipelines_context *context, struct pipelines_row *pipeline,
+                    const char *why, struct str names);
+/* Adds `columns` and `whys` to the two lists. *out_grew may be NULL. */
+status doubts__join(struct pipelines_context *context, struct str columns, struct str whys,
+                    struct str *in_columns, struct str *in_whys, bool *out_grew);
+/* For a commit with these changes and their claims. If they have new findings, it reports them, and
+ * *out_text is the question `differs`. */
+status doubts__check_commit(struct pipelines_context *context, struct pipelines_row *pipeline,
+                            const struct pipelines_change *changes, size_t count,
+                            struct str *out_text);
+
+/* --- first_use.c: *out_text is empty, or the question `existing-table` --- */
+
+status first_use__check_commit(struct pipelines_context *context, struct pipelines_row *pipeline,
+                               const struct pipelines_change *changes, size_t count,
+                               struct str *out_text);
+/* For the tables whose names are known without a message. */
+status first_use__check_definition(struct pipelines_context *context,
+                                   struct pipelines_row *pipeline, struct str *out_text);
+/* The question is answered, so the pipeline may write into its tables. */
+status first_use__accept(struct pipelines_context *context, struct pipelines_row *pipeline);
 
 /* --- review.c --- */
 

@@ -62,7 +62,9 @@ static status add_partition(struct report *report, const struct json *item, int6
                             int64_t end, struct pipelines_partition *partition)
 {
     struct pipelines_row *pipeline = report->pipeline;
-    enum pipeline_start start = report->is_first ? pipeline->definition.start : PIPELINE_EARLIEST;
+    enum pipeline_start start = !report->is_first        ? PIPELINE_EARLIEST
+                                : pipeline->began_at_end ? PIPELINE_LATEST
+                                                         : pipeline->definition.start;
     int64_t at_time = -1;
     if (pipeline->partition_count++ >= PIPELINE_PARTITIONS_MAX)
         return FAIL(report->context->catalog->diag, ILLEGAL_ARGUMENT,
@@ -179,6 +181,8 @@ static status take_partitions(struct report *report)
     if (json_size(list) == 0)
         return OK;
     report->is_first = report->pipeline->partition_count == 0;
+    if (report->is_first && report->pipeline->definition.start == PIPELINE_LATEST)
+        TRY(pipelines__has_0_5_1(report->context, &report->pipeline->began_at_end));
     TRY(spread__loads(report->context, report->pipeline, &report->loads));
     for (struct json_iter iter = json_iter(list); json_next(&iter, NULL, &item);)
         TRY(take_partition(report, item));
@@ -344,7 +348,9 @@ static status take_all(struct report *report)
     if (lost.size > 0)
         ask(report, PIPELINES_TABLE_CHANGED, STR(""), lost);
     if (report->question == PIPELINES_NO_QUESTION)
-        return pipelines__put(report->context, report->pipeline);
+        return report->pipeline->new_doubts.size > 0
+                   ? pipelines__restart(report->context, report->pipeline)
+                   : pipelines__put(report->context, report->pipeline);
     return pipelines__block(report->context, report->pipeline, report->question, report->topic,
                             report->text);
 }

@@ -505,16 +505,14 @@ status pipelines_restore_plan(struct pipelines_context *context, struct restore_
 
 /* --- the restore --- */
 
-/* The next report or message asks again if the question still applies. Two questions stay: nothing
- * would ask about a key that is stored already, and a restore does not change the cluster. */
+/* The next report or message asks again if the question still applies. Three questions stay:
+ * nothing would ask about a key or a doubt that is stored already, and a restore does not change
+ * the cluster. */
 static void end_question(struct pipelines_row *pipeline)
 {
-    if (pipeline->question == PIPELINES_KEY_CHANGED ||
-        pipeline->question == PIPELINES_CLUSTER_CHANGED)
-        return;
-    pipeline->question = PIPELINES_NO_QUESTION;
-    pipeline->question_topic = pipeline->question_text = STR("");
-    pipeline->question_offset = 0;
+    if (pipeline->question != PIPELINES_KEY_CHANGED && pipeline->question != PIPELINES_DIFFERS &&
+        pipeline->question != PIPELINES_CLUSTER_CHANGED)
+        pipelines__end_question(pipeline);
 }
 
 static status set_offsets(struct survey *survey)

@@ -328,9 +328,7 @@ status pipelines_rewind(struct pipelines_context *context, struct str name,
     TRY(undo_all(&rewind));
     TRY(roll_back(&rewind));
     rejections__undo(pipeline);
-    if (pipeline->question == PIPELINES_TABLE_CHANGED) { /* it comes again if rows are still lost */
-        pipeline->question = PIPELINES_NO_QUESTION;
-        pipeline->question_text = STR("");
-    }
+    if (pipeline->question == PIPELINES_TABLE_CHANGED) /* it comes again if rows are still lost */
+        pipelines__end_question(pipeline);
     return pipelines__restart(context, pipeline);
 }

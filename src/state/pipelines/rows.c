@@ -9,8 +9,8 @@
 #include "state/pipelines/pipelines_internal.h"
 
 static const char *const questions[] = {
-    "none",          "truncated",      "topic-changed", "cluster-changed",
-    "table-changed", "deletes-missed", "key-changed",   "rejected"};
+    "none",           "truncated",   "topic-changed", "cluster-changed", "table-changed",
+    "deletes-missed", "key-changed", "rejected",      "existing-table",  "differs"};
 
 const char *pipelines__question_name(uint64_t question)
 {
@@ -19,12 +19,19 @@ const char *pipelines__question_name(uint64_t question)
 
 bool pipelines__names_partitions(uint64_t question)
 {
-    return question == PIPELINES_TRUNCATED || question >= PIPELINES_DELETES_MISSED;
+    return question == PIPELINES_TRUNCATED ||
+           (question >= PIPELINES_DELETES_MISSED && question <= PIPELINES_REJECTED);
 }
 
 status pipelines__has_0_3_3(struct pipelines_context *context, bool *out)
 {
     return cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_3_3,
+                                   context->catalog->diag, out);
+}
+
+status pipelines__has_0_5_1(const struct pipelines_context *context, bool *out)
+{
+    return cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_5_1,
                                    context->catalog->diag, out);
 }
 
@@ -102,7 +109,10 @@ static const struct field progress_items[] = {
     PIPELINE("missing-changes", U64, missing_changes),
     PIPELINE("unfilled-tables", U64, unfilled_tables),
     PIPELINE("unfilled-ms", U64, unfilled_ms),
-    PIPELINE("doubts", TEXT, doubts)};
+    PIPELINE("doubts", TEXT, doubts),
+    PIPELINE("new-doubts", TEXT, new_doubts),
+    PIPELINE("question-tables", VALUE, question_tables),
+    PIPELINE("began-at-end", BOOL, began_at_end)};
 const struct fields pipelines__progress_fields = {
     progress_items, COUNTOF(progress_items), "a pipeline's progress", .row_status = STATUS_CORRUPT};
 

@@ -2,6 +2,7 @@
 /*
  * show.c - a pipeline for people: how far it is, and why it is stalled.
  */
+#include "state/catalog/public_id.h"
 #include "state/pipelines/pipelines_internal.h"
 
 enum { NO_WORKER_LOG_MS = 10000, NO_COMMIT_MS = 60000 };
@@ -98,9 +99,14 @@ status pipelines_health(struct pipelines_context *context, const struct pipeline
 
 /* --- JSON --- */
 
-static void write_question(struct json_writer *w, const struct pipelines_row *pipeline,
-                           const struct pipelines_partition *partitions, size_t count)
+static status write_question(struct pipelines_context *context,
+                             const struct pipelines_row *pipeline,
+                             const struct pipelines_partition *partitions, size_t count,
+                             struct json_writer *w)
 {
+    struct pipelines_change dropped = {.id = 0};
+    if (pipeline->question == PIPELINES_TABLE_CHANGED)
+        TRY(tables__find_dropped(context, pipeline, &dropped));
     jw_put_object(w, "question");
     jw_put_nonempty(w, "kind", str_from(pipelines__question_name(pipeline->question)));
     jw_put_nonempty(w, "topic", pipeline->question_topic);
@@ -113,7 +119,18 @@ static void write_question(struct json_writer *w, const struct pipelines_row *pi
     if (pipeline->question == PIPELINES_REJECTED)
         jw_put_u64(w, "offset", (uint64_t)pipeline->question_offset);
     jw_put_nonempty(w, "text", pipeline->question_text);
+    if (pipeline->question_tables != NULL)
+        jw_put_value(w, "tables", pipeline->question_tables);
+    if (dropped.id != 0) {
+        jw_put_str(w, "table", dropped.table);
+        struct str id = arena_printf(context->catalog->arena, PUBLIC_ID_FORMAT,
+                                     PUBLIC_ID_ARG(context->warehouse.id, dropped.id));
+        if (id.data == NULL)
+            return NO_MEMORY(context->catalog->diag);
+        jw_put_str(w, "dropped", id);
+    }
     jw_end(w);
+    return OK;
 }
 
 static void write_partition(struct json_writer *w, const struct pipelines_row *pipeline,
@@ -214,52 +231,6 @@ static status write_unfilled(struct pipelines_context *context,
     return OK;
 }
 
-static status warn_of_table(struct pipelines_context *context, const struct pipeline_definition *d,
-                            const struct pipelines_change *change, struct buf *out)
-{
-    struct buf key;
-    buf_init(&key, context->catalog->arena, SIZE_MAX);
-    if (change->snapshot != CATALOG_NO_SNAPSHOT && d->start != PIPELINE_LATEST)
-        buf_printf(out, "the table %.*s has rows already. If they are from the same messages, %s",
-                   STR_ARG(change->table),
-                   pipeline_follows_keys(d) ? "they go back to older values until the lag is 0"
-                                            : "they will be there twice");
-    if (change->id != 0 && !pipeline_follows_keys(d))
-        TRY(catalog_identifier_names(context->catalog, context->warehouse.id, change->id, &key));
-    if (key.size > 0)
-        buf_printf(out,
-                   "%s table %.*s has identifier fields, but the pipeline has no key and appends "
-                   "every message. To replace rows instead, give it --key %.*s",
-                   out->size > 0 ? ". The" : "the", STR_ARG(change->table),
-                   STR_ARG(buf_view(&key)));
-    return buf_finish(out, "a warning", context->catalog->diag);
-}
-
-/* A pipeline that is made again has no offsets, and would write its rows once more. The tables of
- * routes and of patterns have no names yet. */
-static status write_warning(struct pipelines_context *context, const struct pipelines_row *pipeline,
-                            struct json_writer *w)
-{
-    const struct pipeline_definition *d = &pipeline->definition;
-    struct arena *arena = context->catalog->arena;
-    struct buf warning;
-    buf_init(&warning, arena, SIZE_MAX);
-    if (pipeline->last_commit_ms != 0)
-        return OK;
-    for (size_t i = 0; i < u64_max(json_size(d->topics), 1) && warning.size == 0; i++) {
-        struct pipelines_change change = {.snapshot = CATALOG_NO_SNAPSHOT};
-        struct str topic = STR("");
-        (void)json_as_str(json_at(d->topics, i), &topic);
-        if ((change.table = pipeline_table_name(d, topic, STR(""), arena)).data == NULL)
-            return NO_MEMORY(context->catalog->diag);
-        if (change.table.size > 0)
-            TRY(tables__look(context, pipeline, &change));
-        TRY(warn_of_table(context, d, &change, &warning));
-    }
-    jw_put_nonempty(w, "warning", buf_view(&warning));
-    return OK;
-}
-
 status pipelines_show(struct pipelines_context *context, struct str name, uint64_t now_ms,
                       struct json_writer *w)
 {
@@ -279,9 +250,8 @@ status pipelines_show(struct pipelines_context *context, struct str name, uint64
     jw_put_bool(w, "has-secrets", pipeline.secrets.size > 0);
     jw_put_nonempty(w, "state", str_from(states[health.state]));
     if (health.state == PIPELINES_BLOCKED)
-        write_question(w, &pipeline, partitions, count);
+        TRY(write_question(context, &pipeline, partitions, count, w));
     jw_put_nonempty(w, "problem", health.problem);
-    TRY(write_warning(context, &pipeline, w));
     TRY(write_unfilled(context, &pipeline, w));
     jw_put_nonempty(w, "cluster-id", pipeline.cluster_id);
     if (pipeline.definition.is_pulsar)

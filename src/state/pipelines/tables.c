@@ -8,8 +8,10 @@
  *
  * The same row has the topic or the route that the table belongs to, and the key of its change
  * events. So all tasks agree on them, also after a restart. And it has the columns that the source
- * has filled without events.
+ * has filled without events. A row without a snapshot stands for a table that the pipeline may use,
+ * and has not written to yet.
  */
+#include "state/catalog/administration.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/lookup.h"
 #include "state/pipelines/pipelines_internal.h"
@@ -21,12 +23,14 @@ enum { WATCHED_MAX = 4096, CHECKED_MAX = 64, ANCESTORS_MAX = 256, NAME_BYTES_MAX
 
 #define CHANGE(name, kind, member) FIELD(struct pipelines_change, name, FIELD_##kind, member, 0)
 static const struct field change_items[] = {
-    CHANGE("table", TEXT, table),    CHANGE("id", U64, id),
-    CHANGE("parent", I64, parent),   CHANGE("snapshot", I64, snapshot),
-    CHANGE("ordinal", U64, ordinal), CHANGE("source", TEXT, source),
-    CHANGE("key", VALUE, key),       CHANGE("unfilled", TEXT, unfilled),
-    CHANGE("why", TEXT, why),        CHANGE("event-shape", U64, event_shape),
-    CHANGE("warned", U64, warned),   CHANGE("key-test", U64, key_test)};
+    CHANGE("table", TEXT, table),       CHANGE("id", U64, id),
+    CHANGE("parent", I64, parent),      CHANGE("snapshot", I64, snapshot),
+    CHANGE("ordinal", U64, ordinal),    CHANGE("source", TEXT, source),
+    CHANGE("key", VALUE, key),          CHANGE("unfilled", TEXT, unfilled),
+    CHANGE("why", TEXT, why),           CHANGE("event-shape", U64, event_shape),
+    CHANGE("warned", U64, warned),      CHANGE("key-test", U64, key_test),
+    CHANGE("asked", TEXT, asked),       CHANGE("asked-why", TEXT, asked_why),
+    CHANGE("dropped", BOOL, is_dropped)};
 const struct fields tables__change_fields = {change_items, COUNTOF(change_items),
                                              "a pipeline's table", .row_status = STATUS_CORRUPT};
 
@@ -95,27 +99,55 @@ status tables__look(struct pipelines_context *context, const struct pipelines_ro
     return OK;
 }
 
+static status check_room(const struct pipelines_context *context,
+                         const struct pipelines_row *pipeline)
+{
+    if (pipeline->table_count < WATCHED_MAX)
+        return OK;
+    return FAIL(context->catalog->diag, ILLEGAL_ARGUMENT, "a pipeline writes to at most %d tables",
+                WATCHED_MAX);
+}
+
+status tables__find(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                    struct str table, struct pipelines_change *out, bool *out_found)
+{
+    struct key key = tables__key(context, pipeline, table);
+    *out = (struct pipelines_change){.table = table};
+    TRY(pipelines__read(context, &key, &tables__change_fields, out, out_found));
+    if (*out_found)
+        return OK;
+    TRY(check_room(context, pipeline));
+    TRY(tables__look(context, pipeline, out));
+    out->snapshot = CATALOG_NO_SNAPSHOT;
+    out->ordinal = 0;
+    return OK;
+}
+
+status tables__adopt(struct pipelines_context *context, struct pipelines_row *pipeline,
+                     struct str table)
+{
+    struct pipelines_change watched;
+    bool found = false;
+    TRY(tables__find(context, pipeline, table, &watched, &found));
+    return found || watched.id == 0 ? OK : tables__set(context, pipeline, table, &watched);
+}
+
 static status join_unfilled(struct pipelines_context *context, struct pipelines_row *pipeline,
                             struct pipelines_change before, struct pipelines_change *now)
 {
-    struct buf list, whys;
-    struct str name;
+    bool is_unasked = false;
     pipeline->unfilled_tables -= before.unfilled.size > 0 ? 1 : 0;
     if (now->is_emptied || now->snapshot == CATALOG_NO_SNAPSHOT)
-        before.unfilled = before.why = STR("");
-    buf_init(&whys, context->catalog->arena, SIZE_MAX);
-    pipelines_whys_add(&whys, before.why);
-    pipelines_whys_add(&whys, now->why);
-    TRY(buf_finish(&whys, "the unfilled columns", context->catalog->diag));
-    now->why = buf_view(&whys);
-    if (now->unfilled.size > 0)
+        before.unfilled = before.why = before.asked = before.asked_why = STR("");
+    /* What a question has named is reported already, unless the answer has ended the report. */
+    TRY(doubts__join(context, now->unfilled, now->why, &before.asked, &before.asked_why,
+                     &is_unasked));
+    if (is_unasked) {
+        TRY(doubts__join(context, now->unfilled, now->why, &before.unfilled, &before.why, NULL));
         pipeline->unfilled_ms = pipelines__now(context);
-    buf_init(&list, context->catalog->arena, SIZE_MAX);
-    buf_str(&list, before.unfilled);
-    for (struct str rest = now->unfilled; str_split(&rest, ',', &name);)
-        pipelines_names_add(&list, str_trim(name));
-    TRY(buf_finish(&list, "the unfilled columns", context->catalog->diag));
-    now->unfilled = str_cut(buf_view(&list), PIPELINES_TEXT_MAX);
+    }
+    now->unfilled = before.unfilled;
+    now->why = before.why;
     pipeline->unfilled_tables += now->unfilled.size > 0 && now->snapshot != CATALOG_NO_SNAPSHOT;
     return OK;
 }
@@ -123,7 +155,6 @@ static status join_unfilled(struct pipelines_context *context, struct pipelines_
 status tables__watch(struct pipelines_context *context, struct pipelines_row *pipeline,
                      const struct pipelines_change *change)
 {
-    const struct catalog_context *catalog = context->catalog;
     struct key key = tables__key(context, pipeline, change->table);
     struct pipelines_change before = {.id = 0}, now = *change;
     bool found = false;
@@ -140,9 +171,9 @@ status tables__watch(struct pipelines_context *context, struct pipelines_row *pi
         pipeline->table_count -= found ? 1 : 0;
         return put_watched(context, &key, NULL);
     }
-    if (!found && pipeline->table_count++ >= WATCHED_MAX)
-        return FAIL(catalog->diag, ILLEGAL_ARGUMENT, "a pipeline writes to at most %d tables",
-                    WATCHED_MAX);
+    if (!found)
+        TRY(check_room(context, pipeline));
+    pipeline->table_count += found ? 0 : 1;
     return put_watched(context, &key, &now);
 }
 
@@ -217,18 +248,11 @@ status tables__change_key(struct pipelines_context *context, struct pipelines_ro
         !pipeline_has_table(&pipeline->definition, watched.table))
         return FAIL(context->catalog->diag, INVALID,
                     "the question needs a \"table\" of the pipeline, and its new \"key\"");
-    struct key key = tables__key(context, pipeline, watched.table);
-    TRY(pipelines__read(context, &key, &tables__change_fields, &watched, &found));
-    if (!found) { /* the pipeline has no rows there that it could lose */
-        TRY(tables__look(context, pipeline, &watched));
-        if (watched.id == 0 || pipeline->table_count >= WATCHED_MAX)
-            return OK;
-        watched.snapshot = CATALOG_NO_SNAPSHOT;
-        watched.ordinal = 0;
-        pipeline->table_count++;
-    }
+    TRY(tables__find(context, pipeline, watched.table, &watched, &found));
+    if (watched.id == 0)
+        return OK;
     watched.key = columns;
-    return put_watched(context, &key, &watched);
+    return tables__set(context, pipeline, watched.table, &watched);
 }
 
 status tables__list(struct pipelines_context *context, const struct pipelines_row *pipeline,
@@ -277,8 +301,8 @@ status tables__are_filled(struct pipelines_context *context, struct pipelines_ro
         TRY(put_watched(context, &key, &tables[i]));
     }
     pipeline->unfilled_tables = 0;
-    pipeline->doubts = STR("");
-    return pipelines__put(context, pipeline);
+    pipeline->doubts = pipeline->new_doubts = STR("");
+    return OK;
 }
 
 /* --- other tables --- */
@@ -309,15 +333,66 @@ static status keep_reports(struct pipelines_context *context, struct pipelines_r
     TRY(buf_finish(&names, "the unfilled columns", context->catalog->diag));
     if (names.size == 0)
         return OK;
-    return doubts__add(context, pipeline,
-                       "these tables and columns were named earlier: ", buf_view(&names));
+    return doubts__keep(context, pipeline,
+                        "these tables and columns were named earlier: ", buf_view(&names));
 }
 
-status tables__forget(struct pipelines_context *context, struct pipelines_row *pipeline)
+/* Whether the table can be restored, and no other table has its name. */
+static status awaits_restore(struct pipelines_context *context,
+                             const struct pipelines_row *pipeline,
+                             const struct pipelines_change *watched, bool *out)
+{
+    const struct catalog_context *catalog = context->catalog;
+    struct pipelines_change now = {.table = watched->table};
+    struct catalog_dropped *dropped = NULL;
+    size_t count = 0;
+    TRY(tables__look(context, pipeline, &now));
+    if (now.id == 0 && watched->id != 0)
+        TRY(catalog_dropped_list(catalog->view, catalog->arena, context->warehouse.id,
+                                 watched->id - 1, 1, catalog->diag, &dropped, &count));
+    *out = count > 0 && dropped[0].id == watched->id;
+    return OK;
+}
+
+status tables__find_dropped(struct pipelines_context *context, const struct pipelines_row *pipeline,
+                            struct pipelines_change *out)
 {
     struct pipelines_change *tables;
     size_t count;
+    bool found = false;
+    *out = (struct pipelines_change){.id = 0};
+    TRY(tables__list(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count && !found; i++) {
+        TRY(awaits_restore(context, pipeline, &tables[i], &found));
+        *out = found ? tables[i] : *out;
+    }
+    return OK;
+}
+
+status tables__accept(struct pipelines_context *context, struct pipelines_row *pipeline,
+                      bool recreates)
+{
+    struct pipelines_change *tables;
+    bool may_store = false;
+    size_t count;
+    TRY(pipelines__has_0_5_1(context, &may_store));
     TRY(unwatch_all(context, pipeline, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct pipelines_change kept = tables[i];
+        kept.unfilled = kept.why = STR("");
+        kept.is_dropped = false;
+        if (!recreates)
+            TRY(awaits_restore(context, pipeline, &kept, &kept.is_dropped));
+        if (kept.is_dropped && str_eq(kept.table, pipeline->definition.table))
+            return FAIL(context->catalog->diag, COMMIT_FAILED,
+                        "the dropped table %.*s can still be restored, and an empty table would "
+                        "take its place. Restore it first (`tarn undrop list`), or answer recreate "
+                        "to give up its rows",
+                        STR_ARG(kept.table));
+        if (may_store)
+            TRY(kept.is_dropped ? tables__set(context, pipeline, kept.table, &kept)
+                                : tables__adopt(context, pipeline, kept.table));
+    }
     return keep_reports(context, pipeline, tables, count);
 }
 
@@ -437,7 +512,8 @@ status tables__check_some(struct pipelines_context *context, const struct pipeli
                             sizeof(struct pipelines_change), CHECKED_MAX, &rows, &count));
     const struct pipelines_change *watched = rows;
     for (size_t i = 0; i < count && out_text->size == 0; i++)
-        TRY(check(context, pipeline, &watched[i], out_text));
+        if (!watched[i].is_dropped)
+            TRY(check(context, pipeline, &watched[i], out_text));
     return OK;
 }
 

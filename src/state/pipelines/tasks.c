@@ -41,8 +41,29 @@ static status add_task(struct pipelines_context *context, struct pipelines_row *
     return OK;
 }
 
+static void ask(struct pipelines_context *context, struct pipelines_row *pipeline,
+                enum pipelines_question question, struct str topic, struct str text)
+{
+    pipeline->question = question;
+    pipeline->question_topic = topic;
+    pipeline->question_text = str_cut(text, PIPELINES_TEXT_MAX);
+    pipeline->trouble_ms = pipelines__now(context);
+}
+
+void pipelines__end_question(struct pipelines_row *pipeline)
+{
+    pipeline->question = PIPELINES_NO_QUESTION;
+    pipeline->question_topic = pipeline->question_text = STR("");
+    pipeline->question_offset = 0;
+    pipeline->question_tables = NULL;
+}
+
 status pipelines__restart(struct pipelines_context *context, struct pipelines_row *pipeline)
 {
+    if (pipeline->question == PIPELINES_NO_QUESTION && pipeline->new_doubts.size > 0) {
+        ask(context, pipeline, PIPELINES_DIFFERS, STR(""), pipeline->new_doubts);
+        pipeline->new_doubts = STR("");
+    }
     bool runs = !pipeline->is_paused && pipeline->question == PIPELINES_NO_QUESTION;
     TRY(pipelines__cancel_tasks(context, pipeline));
     while (runs && pipeline->slots.count < pipeline->definition.tasks)
@@ -55,10 +76,7 @@ status pipelines__block(struct pipelines_context *context, struct pipelines_row 
 {
     if (text.data == NULL)
         return NO_MEMORY(context->catalog->diag);
-    pipeline->question = question;
-    pipeline->question_topic = topic;
-    pipeline->question_text = str_cut(text, PIPELINES_TEXT_MAX);
-    pipeline->trouble_ms = pipelines__now(context);
+    ask(context, pipeline, question, topic, text);
     return pipelines__restart(context, pipeline);
 }
 

@@ -707,12 +707,72 @@ static void a_report_outlives_the_name_of_its_table(void **state)
     DOUBTED(INTO("'table':'t'"), "got another table"); /* although it has rows */
 }
 
+static void a_new_finding_blocks_its_commit_once(void **state)
+{
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_5_1);
+    start(scene, TOPIC, PART(0, 0, 9));
+    REFUSED(claim(scene, 0, "'unfilled':'a'"), "may differ");
+    OFFSETS("0");
+    DONE(ask(scene, RESUME, -1, "{'from':'filled'}"));
+    work(scene);
+    DONE(claim(scene, 0, "'unfilled':'*'")); /* as the next task names the same change */
+    assert_string_equal(shown(scene, "unfilled", "columns"), "");
+    REFUSED(claim(scene, 1, "'unfilled':'a'"), "may differ");
+    DONE(ask(scene, RESUME, -1, "{'from':'same'}"));
+    work(scene);
+    REFUSED(claim(scene, 1, "'unfilled':'a','why':'keys'"), "keys");
+    DONE(ask(scene, RESUME, -1, "{'from':'same'}"));
+    work(scene);
+    for (int i = 1; i <= 2; i++)
+        DONE(claim(scene, i, "'unfilled':'a','why':'keys'"));
+    assert_string_equal(shown(scene, "unfilled", "why"), "\"keys\"");
+}
+
+static void a_doubt_is_asked_after_another_question(void **state)
+{
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_5_1);
+    start(scene, TOPIC, PART(0, 0, 9));
+    commit(scene, 0, 1);
+    DONE(report(scene, 0, PART(0, 5, 9)));
+    DONE(ask(scene, REPLACE, -1, "{" KEYED "'topics':['c']}"));
+    DONE(ask(scene, RESUME, -1, "{'from':'earliest'}"));
+    assert_non_null(strstr(shown(scene, NULL, "question"), "a new key"));
+    DONE(ask(scene, RESUME, -1, "{'from':'filled'}"));
+    MEMBER("state", "\"running\"");
+}
+
+static void a_later_start_does_not_excuse_a_table_with_rows(void **state)
+{
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_5_1);
+    start(scene, TOPIC, PART(0, 0, 9));
+    by_another(scene, snapshot(scene, "t", "append"));
+    REFUSED(move(scene, 0, snapshot(scene, "t", "append"), 0, 0, 9), "has rows already");
+    DONE(ask(scene, REPLACE, -1, "{" TOPIC ",'start':'latest'}")); /* its offsets stay */
+    MEMBER("state", "\"blocked\"");
+    DONE(ask(scene, RESUME, -1, "{'from':'latest'}"));
+    work(scene);
+    DONE(report(scene, 0, PART(0, 0, 9)));
+    commit(scene, 9, 10);
+}
+
 /* An older worker sends `was-read`, which must not suppress the report. */
 static status report_gone(struct scene *scene)
 {
     return ask(scene, REPORT, -1,
                "{'task':%" PRIu64 ",'fence':%" PRIu64 ",'gone':[{'topic':'c','was-read':true}]}",
                scene->fences[0].task, scene->fences[0].fence);
+}
+
+static void a_deleted_topic_is_asked_about(void **state)
+{
+    struct scene *scene = *state;
+    reach_version(scene, CLUSTER_VERSION_0_5_1);
+    start(scene, SOURCE "'topic-pattern':'c'", PART(0, 0, 9));
+    DONE(report_gone(scene));
+    assert_non_null(strstr(shown(scene, NULL, "question"), "a topic was deleted"));
 }
 
 static void a_deleted_topic_is_told_once_even_without_a_lag(void **state)
@@ -929,6 +989,10 @@ int main(void)
         STORY(a_definition_that_may_not_fit_the_rows_is_told),
         STORY(a_new_pattern_is_told_as_soon_as_a_topic_is_known),
         STORY(a_report_outlives_the_name_of_its_table),
+        STORY(a_new_finding_blocks_its_commit_once),
+        STORY(a_doubt_is_asked_after_another_question),
+        STORY(a_later_start_does_not_excuse_a_table_with_rows),
+        STORY(a_deleted_topic_is_asked_about),
         STORY(a_deleted_topic_is_told_once_even_without_a_lag),
         STORY(pulsar_has_positions_beside_its_offsets),
         STORY(a_restore_takes_offsets_back_and_can_be_undone),

@@ -141,8 +141,8 @@ static bool plan_answer(struct action *action)
     const struct json *pipeline = visit_get(visit, "%s", path.data);
     action->what = visit_printf(visit, "Answer “%.*s” to the pipeline %.*s",
                                 STR_ARG(action->query->value), STR_ARG(action->query->name));
-    struct str kind = html_text_at(pipeline, "question/kind");
-    for (const struct pipelines_answer *at = NULL; (at = pipelines_next_answer(kind, at)) != NULL;)
+    for (const struct pipelines_answer *at = NULL;
+         (at = pipelines_next_answer(pipeline, at)) != NULL;)
         if (str_is(action->query->value, at->from))
             action->means = visit_printf(visit, "This answer means: %s.", at->effect).data;
     if (pipeline == NULL)

@@ -274,6 +274,17 @@ static void write_unfilled(struct buf *out, const struct json *unfilled)
     html_list(&table, unfilled, "No columns.");
 }
 
+static void write_restore(struct visit *visit, const struct json *pipeline)
+{
+    const struct visit_query action = {.kind = STR("restore"),
+                                       .warehouse = visit->query.warehouse,
+                                       .name = html_text_at(pipeline, "question/table"),
+                                       .id = html_text_at(pipeline, "question/dropped")};
+    html(&visit->body, "<p class=\"actions\">");
+    frame_action(visit, "Restore the table", &action);
+    html(&visit->body, "bring the dropped table back, and then answer same</p>");
+}
+
 static void write_actions(struct visit *visit, const struct json *pipeline)
 {
     struct visit_query action = {.warehouse = visit->query.warehouse, .name = visit->query.name};
@@ -285,17 +296,20 @@ static void write_actions(struct visit *visit, const struct json *pipeline)
         html(&visit->body, "</p>");
         return;
     }
+    const struct json *dropped = json_get(json_get(pipeline, "question"), "dropped");
+    if (dropped != NULL)
+        write_restore(visit, pipeline);
     action.kind = STR("answer");
     action.id = action_question_id(visit, pipeline);
     struct str kind = html_text_at(pipeline, "question/kind");
     for (const struct pipelines_answer *at = NULL;
-         (at = pipelines_next_answer(kind, at)) != NULL;) {
+         (at = pipelines_next_answer(pipeline, at)) != NULL;) {
         action.value = str_from(at->from);
         html(&visit->body, "<p class=\"actions\">");
         frame_action(visit, visit_printf(visit, "Answer %s", at->from).data, &action);
         html(&visit->body, "%s</p>", at->effect);
     }
-    if (!str_is(kind, "table-changed"))
+    if (!str_is(kind, "table-changed") || dropped != NULL)
         return;
     action.kind = STR("rewind");
     html(&visit->body, "<p class=\"actions\">");

@@ -5,13 +5,13 @@
  */
 #include "base/hex.h"
 #include "server/api/manage/manage_internal.h"
+#include "state/catalog/public_id.h"
 
 #include <stdio.h>
 
 void manage__id(uint32_t warehouse, uint64_t object, char out[MANAGE_ID_SIZE])
 {
-    (void)snprintf(out, MANAGE_ID_SIZE, "%08x-0000-8000-8000-%012llx", (unsigned)warehouse,
-                   (unsigned long long)(object & UINT64_C(0xffffffffffff)));
+    (void)snprintf(out, MANAGE_ID_SIZE, PUBLIC_ID_FORMAT, PUBLIC_ID_ARG(warehouse, object));
 }
 
 bool manage__id_parse(struct str text, uint32_t *out_warehouse, uint64_t *out_object)
