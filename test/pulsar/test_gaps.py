@@ -378,7 +378,7 @@ def test_a_new_task_knows_later_messages_of_a_key_or_says_that_they_are_gone(gro
             if name == "kept":
                 here.broker.admin("PUT", f"{TOPICS}/{newer}/subscription/keeper")
             here.broker.produce(older, numbered(0, 3, plan="old"), batch=0)
-            here.pipeline(name, newer, key=["id"])
+            here.pipeline(name, newer, key=["id"], on_doubt="report")
             here.broker.produce(newer, numbered(1, 2, plan="new"))
             here.took(name, 1)
             ledger = open_ledger(here, newer)

@@ -127,7 +127,8 @@ def test_a_replay_takes_no_other_schema_of_that_version(group):
     first, second = ({"id": number, "a": 1, "b": 2} for number in (1, 2))
     with lake(group) as here:
         for name, again, members in (("same", version(a, b), {}), ("other", version(b, a), {}),
-                                     ("keyed", version(b, a), {"key": ["id"]})):
+                                     ("keyed", version(b, a),
+                                      {"key": ["id"], "on_reject": "table"})):
             topic = here.topic()
             here.broker.produce(topic, [{"id": 0}], schema=version())
             here.pipeline(name, topic, evolve_schema=False, **members)
@@ -178,3 +179,21 @@ def test_versions_and_a_replay(group):
         replay_with_new_columns(here, "t", definition)
         expect(here.rows("t", "id") == [{"id": 0, "note": None}, {"id": 1, "note": "a"}],
                here.rows("t"))
+
+
+def test_a_rejected_message_keeps_its_id_and_no_dropped_field(group):
+    texts = ({"name": name, "type": "string"} for name in ("note", "card"))
+    with lake(group) as here:
+        topic = here.topic()
+        here.broker.produce(topic, [{"id": 0}], schema=version())
+        here.pipeline("t", topic, evolve_schema=False, drop=["card"])
+        definition = here.took("t", 1)["definition"]
+        here.broker.produce(
+            topic, [({"id": 1, "note": "a", "card": "4111-1111"},
+                     {"properties": {"card": "4111-1111"}, "partition_key": "4111-1111"})],
+            schema=version(*texts))
+        here.took("t", 2)
+        left = str(here.rows("t_rejected"))
+        expect("pulsar.message-id" in left and "4111-1111" not in left, left)
+        replay_with_new_columns(here, "t", definition)
+        expect(here.rows("t", "id")[1] == {"id": 1, "note": "a"}, here.rows("t"))

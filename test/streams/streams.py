@@ -90,6 +90,7 @@ class Streams(Lake):
         super().__init__(world)
         self.broker, self.workers = broker, world.workers
         self.token = world.admin_token
+        self.defaults: dict[str, Any] = {}  # members of each definition
         self.call("POST", "/v1/lake/namespaces", {"namespace": ["db"]})
 
     def pyiceberg(self) -> Any:
@@ -112,6 +113,7 @@ class Streams(Lake):
         """Makes a pipeline into the table db.`name`. `_` in the name of a member is `-`."""
         definition = {"name": name, "brokers": self.broker.address, "namespace": ["db"],
                       "table": name, "freshness-ms": 1000, **({"topics": [topic]} if topic else {})}
+        definition.update(self.defaults)
         definition.update({key.replace("_", "-"): value for key, value in members.items()})
         self.manage("POST", "", definition)
 
@@ -129,15 +131,27 @@ class Streams(Lake):
             raise AssertionError(f"{late}: {json.dumps(seen[0])}\n{logs}") from None
         return seen[0]
 
+    def asked(self, name: str, kind: str) -> Any:
+        """Waits until the pipeline is blocked, which must be with this question."""
+        seen = self.until(name, lambda seen: seen["state"] == "blocked", f"{name} asks")
+        expect(seen["question"]["kind"] == kind, seen)
+        return seen
+
+    def answer(self, name: str, answer: str) -> Any:
+        return self.manage("POST", f"/{name}/resume", {"from": answer})
+
     def until_problem(self, name: str, words: str) -> None:
         """Waits until the pipeline says with these words why it is stalled."""
         self.until(name, lambda seen: words in seen.get("problem", "").lower(), f"it says {words}")
 
     def committed(self, name: str, offsets: int) -> Any:
         """Waits until the next offsets of all partitions add up to this number."""
-        return self.until(
-            name, lambda seen: sum(max(each["next"], 0) for each in seen["partitions"]) == offsets,
-            f"{offsets} offsets are committed")
+        def has_all(seen: Any) -> bool:
+            return bool(sum(max(each["next"], 0) for each in seen["partitions"]) == offsets)
+        last = self.until(name, lambda seen: has_all(seen) or seen["state"] == "blocked",
+                          f"{offsets} offsets are committed")
+        expect(has_all(last), f"{name} asks before {offsets} offsets: {last.get('question')}")
+        return last
 
     def rows(self, name: str, order: str | None = None) -> list[dict[str, Any]]:
         """The table as PyIceberg reads it."""
@@ -160,6 +174,14 @@ def lake(group: Any, broker: Broker | None = None, workers: int = 1,
         made = kind(world, broker)
         for _ in range(workers):
             made.worker()
+        yield made
+
+
+@contextlib.contextmanager
+def reporting_lake(group: Any, **options: Any) -> Iterator[Streams]:
+    """Its pipelines report what they notice and go on. test_questions.py has the default."""
+    with lake(group, **options) as made:
+        made.defaults = {"on-doubt": "report"}
         yield made
 
 

@@ -12,7 +12,7 @@ import debezium
 from confluent_kafka import Consumer, TopicPartition
 from harness import Skip, expect
 from waiting import until
-from streams import PATIENCE_S, Streams, lake
+from streams import PATIENCE_S, Streams, reporting_lake
 
 SEED = int(os.environ.get("SEED", "1"))
 MANUAL = os.path.join(os.path.dirname(__file__), "..", "..", "docs/reference/cdc.md")
@@ -168,7 +168,7 @@ def follow(group: Any, kind: type[debezium.Database], prefix: str) -> None:
     tables = [Table(name, chance, kind is debezium.PostgreSQL) for name in ALTERS]
     kills = ["worker", "worker", "worker", "node", "connect", ""]
     chance.shuffle(kills)
-    with lake(group) as here, debezium.source(kind) as source:
+    with reporting_lake(group) as here, debezium.source(kind) as source:
         source.sql("CREATE TABLE done (id int PRIMARY KEY);" +
                    "".join(table.create() for table in tables))
         for topic in (prefix, *(f"{prefix}.public.{name}" for name in (*ALTERS, "done"))):
@@ -212,7 +212,7 @@ def test_postgresql_keys_that_do_not_name_their_row(group: Any) -> None:
                     "REPLICA IDENTITY"),
         "lowered": ("", "FULL", "UPDATE {} SET id = id - 1", 9, None),
         "plain": ("", "DEFAULT", "UPDATE {0} SET id = id - 1; DELETE FROM {0}", 15, None)}
-    with lake(group) as here, debezium.source() as source:
+    with reporting_lake(group) as here, debezium.source() as source:
         here.broker.create_topic("keys")
         for name, (kind, identity, *_) in cases.items():
             here.broker.create_topic(f"keys.public.{name}")
@@ -246,7 +246,7 @@ def test_postgresql_rows_without_their_events(group: Any) -> None:
         "doubled": ("INITIALLY DEFERRED", "FULL", "BEGIN; INSERT INTO doubled VALUES (2, 9);"
                     "DELETE FROM doubled WHERE code = 20; COMMIT"),
         "indexed": ("", "USING INDEX indexed_code_key", "DELETE FROM indexed WHERE id = 2")}
-    with lake(group) as here, debezium.source() as source:
+    with reporting_lake(group) as here, debezium.source() as source:
         for name, (kind, identity, _) in cases.items():
             source.sql(f"CREATE TABLE {name} (id int PRIMARY KEY {kind}, code int NOT NULL UNIQUE);"
                        f"ALTER TABLE {name} REPLICA IDENTITY {identity};"

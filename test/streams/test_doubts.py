@@ -5,7 +5,7 @@ import json
 from typing import Any
 
 from harness import expect
-from streams import PATIENCE_S, Streams, ids, lake, put, tarn
+from streams import PATIENCE_S, Streams, ids, lake, put, reporting_lake, tarn
 from waiting import until
 
 
@@ -30,6 +30,8 @@ def test_another_topic_is_told_by_the_command(group: Any) -> None:
         here.committed("t", 1)
         said = replace()
         expect("may differ" in said and f"no longer reads {old}" in said, said)
+        expect(here.asked("t", "differs")["messages"] == 1, "it reads nothing before the answer")
+        tarn(here, "resume", "t", "--from", "same")
         expect("unfilled" in here.committed("t", 2), "a commit does not end the report")
         expect(here.rows("t") == [{"id": 1, "plan": "older"}], here.rows("t"))
         expect("may differ" not in tarn(here, "resume", "t", "--from", "filled"), "it is answered")
@@ -40,7 +42,7 @@ def test_another_topic_is_told_by_the_command(group: Any) -> None:
 
 
 def test_other_tables_are_told_and_other_names_are_not(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         first, second = here.topic(), here.topic()
         for topic in (first, second):
             here.broker.produce(topic, [put(1, shop="a", land="b")])
@@ -75,7 +77,7 @@ def test_a_topic_of_a_pattern_that_is_deleted_is_told_with_or_without_a_lag(grou
         return here.until("t", lambda seen: any(
             each["topic"] == topic and each.get("dormant") for each in seen["partitions"]),
             "its partition is dormant")
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         admin, (kept, read, unread) = here.broker.admin(), (here.topic() for _ in range(3))
         for topic in (kept, read, unread):
             here.broker.produce(topic, [put(1, plan="a")])

@@ -12,7 +12,7 @@ from hive_metastore import ThriftHiveMetastore, ttypes
 from pyiceberg.schema import Schema
 from pyiceberg.types import LongType, NestedField, StringType
 from schema_registry import Serializers
-from streams import PATIENCE_S, PIPELINES, Streams, lake, put, restart, tarn
+from streams import PATIENCE_S, PIPELINES, Streams, lake, put, reporting_lake, restart, tarn
 from test_formats import expect_reasons, expect_types, record, registry_url
 from test_keyed import LACKS, event
 from test_preview import dry_run, preview
@@ -113,7 +113,7 @@ def test_a_former_name_comes_before_another_letter_case(group: Any) -> None:
 
 
 def test_a_name_that_passes_to_another_column_is_reported_once(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         send(here, topic, {"id": 1, "email": "a@example.com", "email_hash": "h"})
         here.pipeline("t", topic)
@@ -217,7 +217,7 @@ def test_a_key_is_rejected_if_another_field_fills_its_column(group: Any) -> None
         with here.catalog.create_table("db.t", PEOPLE).update_schema() as schema:
             schema.rename_column("id", "person_id")
         send(here, topic, {"id": 1, "name": "Ada"})
-        here.pipeline("t", topic, key=["person_id"])
+        here.pipeline("t", topic, key=["person_id"], on_reject="table")
         here.committed("t", 1)
         expect_reasons(here, "t", "another field of the message fills its column")
 
@@ -262,7 +262,8 @@ def test_fields_are_renamed_dropped_and_flattened(group: Any) -> None:
              "db.t", "--freshness", "1s", "--key", "order_id", "--rename", "E=number", "--rename",
              "meta.id=order_id", "--rename", "customer.address.ZIP=customer.address.postcode",
              "--rename", "e=e",
-             "--drop", "card,meta,items.cost", "--flatten", "customer", "--start", "2020-01-01")
+             "--drop", "card,meta,items.cost", "--flatten", "customer", "--start", "2020-01-01",
+             "--on-doubt", "report")
         here.committed("t", 8)
 
         def row(key: int, n: int, city: str) -> Any:
@@ -306,7 +307,7 @@ def test_mapped_fields_keep_the_types_of_their_schema(group: Any) -> None:
 
 
 def test_a_dropped_part_of_the_events_key_is_rejected(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.broker.produce(topic, [event("c", 1, by=("id", "shop"), shop="a")])
         here.pipeline("t", topic, format="debezium", drop=["shop"])
@@ -317,7 +318,7 @@ def test_a_dropped_part_of_the_events_key_is_rejected(group: Any) -> None:
 def test_a_nested_key_is_offered_and_replaces_rows(group: Any) -> None:
     def row(shop: str, key: int, n: int) -> Any:
         return {"order": {"shop": shop, "ref": {"id": key}}, "n": n}
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, key = here.topic(), ["order.shop", "order.ref.id"]
         send(here, topic, row("a", 1, 0), row("b", 1, 1), row("a", 2, 2), row("a", 1, 3))
         here.pipeline("t", topic, key=key)

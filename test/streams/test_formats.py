@@ -109,7 +109,7 @@ def test_protobuf_with_a_key_and_a_schema_that_changes(group: Any) -> None:
         second = serializers.protobuf(topic, files("optional double new = 8;"), "Sale")
         key = serializers.protobuf(topic, files(""), "Key", key=True)
         here.broker.produce(topic, [first({"id": n}) for n in range(3)])
-        here.pipeline("t", topic, format="protobuf", registry=url, key=["id"])
+        here.pipeline("t", topic, format="protobuf", registry=url, key=["id"], on_doubt="report")
         here.committed("t", 3)
         here.broker.produce(topic, [
             second({"id": 1, "big": 2**64 - 1, "cities": {-1: {"name": "Oslo"}}, "flags": [True],
@@ -211,7 +211,7 @@ def test_captured_change_events(group: Any) -> None:
             here.broker.produce(topic, [
                 {part: json.dumps(sent if table == "typed" else sent["payload"]) if sent else None
                  for part, sent in event.items()} for event in events])
-            here.pipeline(table, topic, format="debezium")
+            here.pipeline(table, topic, format="debezium", on_doubt="report")
         expect_sales(here, "typed", True)
         expect_sales(here, "plain", False)
 
@@ -248,7 +248,7 @@ def test_debezium_on_postgresql(group: Any) -> None:
         if os.environ.get("TARN_CAPTURE"):
             capture(here, "typed.public.sales")
         for table in converters:
-            here.pipeline(table, f"{table}.public.sales", format="debezium",
+            here.pipeline(table, f"{table}.public.sales", format="debezium", on_doubt="report",
                           **({"registry": REAL_REGISTRY} if table == "avro" else {}))
             expect_sales(here, table, table != "plain")
         source.sql("TRUNCATE sales")

@@ -11,7 +11,7 @@ from typing import Any
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import NewPartitions
 from harness import expect
-from streams import PATIENCE_S, ids, lake, put, restart
+from streams import PATIENCE_S, ids, put, reporting_lake, restart
 from waiting import until
 
 LONG_AGO_MS = int(time.time() - 3600) * 1000
@@ -19,7 +19,7 @@ LONG_AGO_MS = int(time.time() - 3600) * 1000
 
 def test_a_key_in_several_partitions_is_told_and_its_later_message_wins(group: Any) -> None:
     """The new partition is read first, since the old one begins with many other keys."""
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic(2)
         old = [*(put(key, plan="x" * 999) for key in range(10, 3000)),
                *(put(key, plan="old") for key in (1, 2, 3))]
@@ -46,7 +46,7 @@ def test_the_later_message_of_a_key_also_wins_in_a_new_task(group: Any) -> None:
     newer = [at(1, 100, 3, plan="new"), at(1, 900, 1, plan="new"), at(1, 901, 2)]
     older = [at(0, 800, 1, plan="old"), at(0, 801, 2, plan="old"), at(0, 50, 3, plan="old"),
              at(0, 51, 4, plan="only")]
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, orderly, first, second = here.topic(2), here.topic(2), here.topic(), here.topic()
         here.broker.produce(topic, newer)
         here.broker.produce(orderly, newer)
@@ -75,7 +75,7 @@ def test_the_later_message_of_a_key_also_wins_in_a_new_task(group: Any) -> None:
 
 def test_a_message_that_is_left_out_is_told_although_no_row_changes(group: Any) -> None:
     now_ms = int(time.time() * 1000)
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic(2)
         here.broker.produce(topic, [put(1, plan="a") | {"partition": 1, "timestamp": now_ms}])
         here.pipeline("t", topic, key=["id"])
@@ -103,7 +103,7 @@ def test_a_backlog_with_more_keys_than_the_memory_takes(group: Any) -> None:
     later, own_keys = many_later_keys(), late(0, 1000, range(10, 2000))
     backlogs = {"moved": late(0, 1000, range(10)) + own_keys, "orderly": own_keys,
                 "in_time": late(0, 5001, range(10)) + own_keys}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", "8", "--memory", "256MiB")
         topics = {name: here.topic(2) for name in backlogs}
         for name, topic in topics.items():
@@ -127,7 +127,7 @@ def test_a_backlog_with_more_keys_than_the_memory_takes(group: Any) -> None:
 def test_a_backlog_whose_order_cannot_be_checked_is_told(group: Any) -> None:
     """No key moves. One worker has too little scratch space, and the other one loses its files."""
     later, backlog = many_later_keys(), late(0, 1000, range(10, 20))
-    with lake(group, workers=0) as here, tempfile.TemporaryDirectory() as scratch:
+    with reporting_lake(group, workers=0) as here, tempfile.TemporaryDirectory() as scratch:
         topic = here.topic(2)
         here.broker.produce(topic, later)
         here.worker("--parallel", "2", "--memory", "64MiB", "--scratch-limit", "10MiB")
@@ -151,7 +151,7 @@ def test_a_backlog_whose_order_cannot_be_checked_is_told(group: Any) -> None:
 
 
 def test_a_task_learns_the_order_of_keys_when_a_second_partition_comes(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.pipeline("t", topic, key=["id"])
         here.broker.produce(topic, late(0, 5000, range(1)))
@@ -167,7 +167,7 @@ def test_a_task_learns_the_order_of_keys_when_a_second_partition_comes(group: An
 def test_a_later_message_that_kafka_has_deleted_is_told(group: Any) -> None:
     """Kafka has deleted all committed messages of a partition, or only the first one."""
     cases = {"all": (2, 4000), "first": (1, 4000), "in_time": (1, 7000)}
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         admin = here.broker.admin()
         for name, (deleted, ms) in cases.items():
             topic = here.topic(2)
@@ -193,7 +193,7 @@ def test_a_later_message_that_has_reached_no_table_is_not_forgotten(group: Any) 
     delete, rejected = [at(1, 5000, 1, None)], [at(1, 4000, 3), at(1, 5000, 1, "junk")]
     cases = {"deleted": delete, "routed": delete, "rejected": rejected, "restarted": rejected,
              "orderly": [at(1, 5000, 7, None)]}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", str(2 * len(cases)))
         topics = {name: here.topic(2) for name in cases}
         for name, later in cases.items():
@@ -212,7 +212,7 @@ def test_a_later_message_that_has_reached_no_table_is_not_forgotten(group: Any) 
 
 
 def test_a_later_message_in_a_deleted_topic_is_told(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         first, second = here.topic(name="twins"), here.topic(name="twins")
         here.broker.produce(first, late(0, 5000, range(1)))
         here.pipeline("t", None, topics=[first, second], key=["id"])

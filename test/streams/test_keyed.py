@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from harness import expect, request
 from waiting import until
-from streams import PATIENCE_S, PIPELINES, Streams, ids, lake, put, restart, tarn
+from streams import PATIENCE_S, PIPELINES, Streams, ids, put, reporting_lake, restart, tarn
 
 LACKS = "__debezium_unavailable_value"
 PLANS = pyarrow.schema([("id", pyarrow.int64()), ("plan", pyarrow.string())])
@@ -33,12 +33,6 @@ def analysis(here: Streams) -> str:
                           timeout=PATIENCE_S).stdout
 
 
-def asked(here: Streams, kind: str) -> Any:
-    seen = here.until("t", lambda seen: seen["state"] == "blocked", "it asks")
-    expect(seen["question"]["kind"] == kind, seen)
-    return seen
-
-
 def replay(here: Streams) -> Any:
     here.manage("POST", "/t/replay")
     return here.until("t", lambda seen: not seen["replay-wanted"], "the replay ends")
@@ -50,7 +44,7 @@ def add_city(here: Streams) -> None:
 
 
 def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.catalog.create_table("db.t", PLANS)
         here.broker.produce(topic, [*(put(key, plan="old", city="Oslo") for key in (1, 2, 3)),
@@ -75,7 +69,7 @@ def test_rejected_changes_are_told_until_their_rows_are_right(group: Any) -> Non
 
 
 def test_the_advice_for_a_fraction_in_a_long_column_works(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.catalog.create_table("db.t", PLANS.append(pyarrow.field("n", pyarrow.int64())))
         here.broker.produce(topic, [put(1, n=1.5)])
@@ -89,13 +83,13 @@ def test_the_advice_for_a_fraction_in_a_long_column_works(group: Any) -> None:
 
 
 def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.catalog.create_table("db.t", PLANS)
         here.broker.produce(topic, [put(1, plan="a"), "junk", put(2, plan="b"),
                                     put(3, plan="c", city="Oslo"), put(4, plan="d")])
         here.pipeline("t", topic, key=["id"], evolve_schema=False, on_reject="stop")
-        seen = asked(here, "rejected")
+        seen = here.asked("t", "rejected")
         expect((seen["question"]["offset"], seen["rejected"], ids(here.rows("t"))) == (1, 0, [1]),
                seen)
         until(lambda: all(words in analysis(here) for words in (
@@ -103,7 +97,7 @@ def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
         code, _ = request(here.world.port, "POST", PIPELINES + "/t/resume", {"from": "latest"})
         expect(code == 400, code)
         tarn(here, "resume", "t", "--from", "reject")
-        expect(asked(here, "rejected")["question"]["offset"] == 3, "it asks again")
+        expect(here.asked("t", "rejected")["question"]["offset"] == 3, "it asks again")
         add_city(here)
         tarn(here, "resume", "t", "--from", "same")
         expect(here.committed("t", 5)["rejected"] == 1, "only the junk is rejected")
@@ -111,7 +105,7 @@ def test_on_reject_stop_asks_for_each_message(group: Any) -> None:
 
 
 def test_values_that_an_update_lacks_and_truncates(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.pipeline("t", topic, format="debezium")
         here.broker.produce(topic, [
@@ -139,7 +133,7 @@ def test_values_that_an_update_lacks_and_truncates(group: Any) -> None:
 
 def test_what_cannot_be_applied_is_told(group: Any) -> None:
     """A truncate without an order, two topics with one table's name, and a renamed column."""
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         first = here.broker.create_topic("told.a-b", 2)
         second = here.broker.create_topic("told.a_b")
         here.broker.produce(first, [event("c", 1, a="x"), {**event("c", 2, a="x"), "partition": 1}])
@@ -179,7 +173,7 @@ def test_each_change_of_columns_that_may_hide_values_is_named(group: Any) -> Non
         ({"b": "int64", "a": "int64"}, True, None),
         ({"b": "int64", "a": "int64", "d": "int32"}, True, "d"),
         ({"b": "int64", "a": "int64"}, True, "*")]
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.pipeline("t", topic, format="debezium")
         for count, (types, restarts, named) in enumerate(steps, 1):
@@ -218,7 +212,7 @@ def test_keys_that_may_not_name_their_row_are_told(group: Any) -> None:
         "freed": ([change("r", 2)], [change("d", 2), change("c", 2, 7, True)], None),
         "again": ([change("c", 2, 7, True), change("c", 3)],
                   [change("c", 2, 7, True), change("c", 3), change("d", 3, tx=2)], None)}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", str(len(cases)))
         topics = {name: here.topic() for name in cases}
         for name, (first, _, _) in cases.items():
@@ -255,7 +249,7 @@ def test_a_plain_row_that_moves_to_a_taken_key_is_told(group: Any) -> None:
         "at_once": ([row(1)], [row(2), *move(1, 2), *move(2, 3)], [3]),
         "down": ([row(1), row(2)], move(1, 0) + move(2, 1), [0, 1]),
         "freed": ([row(1), row(2), row(3)], [gone(2), *move(1, 2)], [2, 3])}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", str(len(cases)))
         topics = {name: here.topic() for name in cases}
         for name, (first, _, _) in cases.items():
@@ -288,7 +282,7 @@ def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
         "outbox": ([change("c", 50, 7, tx=2)], [], change("d", 50, tx=2), False),
         "other_key": ([create], [many[4]], change("d", 3, tx=2), False),
         "sent_again": (many, [], change("d", 2, tx=3), False)}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", str(len(cases)))
         topics = {name: here.topic() for name in cases}
         sent = dict.fromkeys(cases, 0)
@@ -333,7 +327,7 @@ def test_a_shared_key_is_told_wherever_commits_fall(group: Any) -> None:
 def test_the_events_of_too_many_connectors_are_rejected(group: Any) -> None:
     """A task that forgot a connector instead could miss a shared key."""
     limit = 4096
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic = here.topic()
         here.pipeline("many", topic, format="debezium")
         creates = [change("c", key, name=f"shop{key}") for key in range(limit + 1)]
@@ -349,7 +343,7 @@ def test_the_events_of_too_many_connectors_are_rejected(group: Any) -> None:
 
 def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -> None:
     days = [f"1970-04-{byte - 94:02}" for byte in LACKS.encode()]  # as in a date[]
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, other = here.topic(), here.topic()
         here.broker.produce(topic, [put(1, n=0, big="first", days=["x"]), put(2, n=0, big="old")])
         here.broker.produce(other, [{"key": "user-1", "value": '{"id": "1"}'},
@@ -369,7 +363,7 @@ def test_plain_rows_with_placeholders_and_with_other_keys_in_kafka(group: Any) -
 def test_a_new_task_knows_that_kafka_has_other_keys(group: Any) -> None:
     def user(key: str, **row: Any) -> dict[str, Any]:
         return {"key": key, "value": json.dumps(row) if row else None}
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, right = here.topic(), here.topic()
         here.broker.produce(topic, [user("2", id=1), user("1", id=2)])
         here.broker.produce(right, [put(1, plan="a")])
@@ -400,7 +394,7 @@ def test_tombstones_are_told_if_only_some_rows_have_their_keys(group: Any) -> No
                     "some messages had another"),
         "keyless": ([row(None, 2)], [row(None, 3)], "no row has had a key"),
         "right": ([row("2", 2)], [row('{"id": 3}', 3), row(None, 4)], None)}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", str(2 * len(cases)))
         topics = {name: here.topic() for name in cases}
         for name, (first, _, _) in cases.items():
@@ -440,7 +434,7 @@ def test_setups_that_cannot_be_checked_are_told_once(group: Any) -> None:
         "whole": ({}, routed | {"table": "whole_{route}", "key": ["id", "shop"]}, []),
         "both": ({"connector": "postgresql"}, routed | {"table": "both_{route}"},
                  ["route-by", "ExtractNew"])}
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", str(2 * len(cases)))
         topics = {name: here.topic() for name in cases}
         for name, (kind, members, _) in cases.items():
@@ -460,7 +454,7 @@ def test_setups_that_cannot_be_checked_are_told_once(group: Any) -> None:
 
 
 def test_events_of_several_topics_in_one_table_are_told(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topics = [here.topic(), here.topic()]
         for topic in topics:
             here.broker.produce(topic, [event("c", 1)])
@@ -475,7 +469,7 @@ def test_events_of_several_topics_in_one_table_are_told(group: Any) -> None:
 def test_a_later_reason_does_not_hide_an_earlier_one(group: Any) -> None:
     commits = ([change("r", 0, 5), change("r", 2)], [change("d", 0, 7)], [change("c", 2, 7, True)],
                [change("d", 0, 8)])
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, count = here.topic(), 0
         here.pipeline("t", topic, format="debezium")
         for messages in commits:
@@ -487,7 +481,7 @@ def test_a_later_reason_does_not_hide_an_earlier_one(group: Any) -> None:
 
 
 def test_a_tombstone_for_a_key_with_its_topic(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         first, second = here.topic(), here.topic()
         here.broker.produce(first, [{**put(1, plan="a"), "key": '{"id": 1}'}])
         here.pipeline("t", None, topics=[first, second], key=["id", "_kafka_topic"],
@@ -504,7 +498,7 @@ def test_a_new_snapshot_over_rows_and_a_changed_route_are_told(group: Any) -> No
     snapshot = [read(1, "first"), read(2, "last")]
     steps = [(snapshot, False), ([event("c", 3), read(1, "incremental")], False), (snapshot, True),
              ([read(1, "last")], True), ([event("t"), *snapshot], False)]
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, routed, count = here.topic(), here.topic(), 0
         move = {"op": "u", "before": {"id": 1, "at": "a"}, "after": {"id": 1, "at": "b"}}
         here.broker.produce(routed, [event("c", 1, at="a"),
@@ -521,13 +515,13 @@ def test_a_new_snapshot_over_rows_and_a_changed_route_are_told(group: Any) -> No
 
 
 def test_a_changed_key_is_asked_about(group: Any) -> None:
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         topic, both = here.topic(), ("id", "tenant")
         here.broker.produce(topic, [event("c", 1, tenant=1, n=0),
                                     event("c", 1, both, tenant=2, n=0),
                                     event("u", 1, both, tenant=1, n=1)])
         here.pipeline("t", topic, format="debezium")
-        expect(asked(here, "key-changed")["messages"] == 1, "what came before is committed")
+        expect(here.asked("t", "key-changed")["messages"] == 1, "what came before is committed")
         here.manage("POST", "/t/resume", {"from": "same"})
         here.committed("t", 3)
         expect([row["n"] for row in here.rows("t", "tenant")] == [1, 0], here.rows("t"))
@@ -536,7 +530,7 @@ def test_a_changed_key_is_asked_about(group: Any) -> None:
 
 def test_a_pause_longer_than_deletes_are_kept_is_asked_about(group: Any) -> None:
     """The marker of a transaction is a gap in the offsets, as a dropped tombstone is."""
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         admin, producer = here.broker.admin(), here.broker.producer(transactional_id="gaps")
         settings = {"t": {"cleanup.policy": "compact", "delete.retention.ms": "1"},
                     "keeps": {"cleanup.policy": "compact"}, "plain": {"delete.retention.ms": "1"}}
@@ -560,20 +554,16 @@ def test_a_pause_longer_than_deletes_are_kept_is_asked_about(group: Any) -> None
         reader.close()
         for name in settings:
             here.manage("POST", f"/{name}/resume")
-        asked(here, "deletes-missed")
+        here.asked("t", "deletes-missed")
         here.manage("POST", "/t/resume", {"from": "same"})
         for name in settings:
             here.committed(name, 3)
             expect(ids(here.rows(name)) == [1, 2], name)
 
 
-def test_an_unknown_lag_and_a_table_with_rows_are_told(group: Any) -> None:
-    with lake(group, workers=0) as here:
-        here.catalog.create_table("db.t", PLANS).append(
-            pyarrow.table({"id": [1], "plan": ["a"]}, PLANS))
-        said = tarn(here, "create", "t", "--brokers", here.broker.address, "--topic", here.topic(),
-                    "--table", "db.t")
-        expect("warning: the table t has rows already" in said, said)
+def test_an_unknown_lag_is_told(group: Any) -> None:
+    with reporting_lake(group, workers=0) as here:
+        here.pipeline("t", here.topic())
         expect("?" in tarn(here, "ls").split(), tarn(here, "ls"))
         until(lambda: "tarn_pipeline_rows{" in metrics(here), "the pipeline has metrics")
         until(lambda: any(line.startswith("tarn_pipeline_lag_messages{") and line.endswith(" -1")
@@ -585,7 +575,7 @@ def test_an_unknown_lag_and_a_table_with_rows_are_told(group: Any) -> None:
 
 def test_a_cut_manifest_list_stalls_a_pipeline(group: Any) -> None:
     """A commit on top of it would leave the earlier rows out of all later snapshots."""
-    with lake(group) as here:
+    with reporting_lake(group) as here:
         for name, members in (("plain", {}), ("keyed", {"key": ["id"]})):
             topic = here.topic()
             here.broker.produce(topic, [put(1, plan="a")])

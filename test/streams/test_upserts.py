@@ -310,6 +310,7 @@ def test_keys_of_all_types_are_found_in_the_table(group: Any) -> None:
         here.broker.produce(topic, [json.dumps({**{name: each[2] for name, each in key.items()},
                                                 "n": 4})])
         here.pipeline("t", topic, key=list(key))
+        here.answer("t", "same")  # the table has rows already
         expect(here.committed("t", 1)["rows"] == 1, "the message is rejected")
         seen = here.tuples("SELECT n FROM lake.db.t ORDER BY n")
         expect(seen == [(2,), (3,), (4,)], seen)
@@ -325,6 +326,7 @@ def test_tables_that_cannot_take_upserts_say_why(group: Any) -> None:
         here.broker.produce(topic, ['{"id": 1, "n": 1}'])
         for name in ("old", "equal"):
             here.pipeline(name, topic, key=["id"])
+        here.answer("equal", "same")  # the table has rows already
         here.until("old", lambda seen: "version to 2 or 3" in seen.get("problem", ""), "advice")
         here.until("equal", lambda seen: "compact the table" in seen.get("problem", ""), "advice")
         update(here, "old", {"action": "upgrade-format-version", "format-version": 2})

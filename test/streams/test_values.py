@@ -19,7 +19,7 @@ from confluent_kafka.serialization import DoubleSerializer, IntegerSerializer
 from harness import expect
 from schema_registry import Serializers
 from test_formats import expect_reasons, expect_types, record, registry_url
-from streams import Streams, lake
+from streams import Streams, lake, reporting_lake
 
 TEN = dt.datetime(2024, 1, 1, 10, tzinfo=dt.timezone.utc)
 TEN_S = int(TEN.timestamp())
@@ -27,7 +27,7 @@ TEN_S = int(TEN.timestamp())
 
 @contextlib.contextmanager
 def roomy_lake(group: Any) -> Iterator[Streams]:
-    with lake(group, workers=0) as here:
+    with reporting_lake(group, workers=0) as here:
         here.worker("--parallel", "16")
         yield here
 

@@ -6,15 +6,13 @@
  */
 #include "worker/decode/debezium.h"
 
+#include "io/object_store/md5.h"
 #include "table/schema/field_names.h"
 
 /* PostgreSQL does not log a large value that an update leaves as it is. Debezium puts this in its
  * place: as text, as bytes, as an array of its bytes, or as the UUID that is named by it. */
 #define PLACEHOLDER "__debezium_unavailable_value"
-static const char *const placeholders[] = {
-    PLACEHOLDER, "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==",
-    "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565",
-    "{\"" PLACEHOLDER "\":\"" PLACEHOLDER "\"}", "b68a35a7-17ad-35b3-af2a-ae46edb4545a"};
+enum { UUID_TEXT_BYTES = 36 };
 
 static const struct json *object_or_null(const struct json *value)
 {
@@ -82,62 +80,144 @@ bool debezium_names_row(struct str schema_name)
     return dots >= 3;
 }
 
-static bool is_placeholder_text(const struct json *value)
+bool debezium_marks_delete(const struct pipeline_definition *definition, const struct json *row)
 {
-    struct str text;
-    if (!json_as_str(value, &text) || text.size < sizeof(PLACEHOLDER) - 1)
-        return false;
-    for (size_t i = 0; i < COUNTOF(placeholders); i++)
-        if (str_is(text, placeholders[i]))
-            return true;
-    return false;
+    const struct json *mark = json_get(row, "__deleted");
+    bool is_deleted = json_is_null(mark) ? str_is(json_text(row, "__op"), "d")
+                                         : json_bool_or(row, "__deleted", false) ||
+                                               str_is(json_text(row, "__deleted"), "true");
+    /* Whoever renames the mark wants to keep deleted rows, with the mark as a column. */
+    for (size_t i = 0; i < definition->rule_count && is_deleted; i++)
+        is_deleted = definition->rules[i].action == PIPELINE_DROP ||
+                     !str_is(definition->rules[i].path, "__deleted");
+    return is_deleted;
 }
 
-/* An array has one item for each byte, converted to its own type: a number, a date. Whatever the
- * conversion is, two items are equal exactly if their bytes are. */
-static bool spells_placeholder(struct json_iter iter)
+/* --- placeholders --- */
+
+static bool is_hex_of(struct str text, struct str bytes)
 {
-    const struct json *items[sizeof(PLACEHOLDER) - 1];
-    for (size_t i = 0; i < COUNTOF(items) && json_next(&iter, NULL, &items[i]); i++)
-        for (size_t k = 0; k < i; k++)
-            if (json_kind_of(items[i]) > JSON_STRING ||
-                json_equal(items[k], items[i]) != (PLACEHOLDER[k] == PLACEHOLDER[i]))
-                return false;
+    static const char digits[] = "0123456789abcdef";
+    for (size_t i = 0; i < text.size && text.size == 2 * bytes.size; i++)
+        if (text.data[i] != digits[(unsigned char)bytes.data[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15])
+            return false;
+    return text.size == 2 * bytes.size;
+}
+
+static bool is_base64_of(struct str text, struct str bytes)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    if (text.size != (bytes.size + 2) / 3 * 4)
+        return false;
+    for (size_t i = 0; i < text.size; i++) {
+        size_t at = i * 6 / 8;
+        unsigned pair = at < bytes.size ? (unsigned)(unsigned char)bytes.data[at] << 8 : 0;
+        pair |= at + 1 < bytes.size ? (unsigned char)bytes.data[at + 1] : 0;
+        if (text.data[i] != (at < bytes.size ? digits[pair >> (10 - i * 6 % 8) & 63] : '='))
+            return false;
+    }
     return true;
 }
 
-bool debezium_is_placeholder(const struct json *value)
+/* As Java's UUID.nameUUIDFromBytes makes it: an MD5 with the version 3. */
+static bool is_uuid_of(struct str text, struct str bytes)
+{
+    static const size_t group_ends[] = {4, 6, 8, 10, 16};
+    unsigned char sum[MD5_SIZE];
+    if (text.size != UUID_TEXT_BYTES || text.data[14] != '3')
+        return false;
+    struct md5 md5 = md5_begin();
+    md5_add(&md5, bytes);
+    md5_end(&md5, sum);
+    sum[6] = (unsigned char)((sum[6] & 0x0f) | 0x30);
+    sum[8] = (unsigned char)((sum[8] & 0x3f) | 0x80);
+    for (size_t i = 0, from = 0; i < COUNTOF(group_ends); from = group_ends[i++])
+        if (!is_hex_of(str_slice(text, 2 * from + i, 2 * group_ends[i] + i),
+                       (struct str){(const char *)sum + from, group_ends[i] - from}))
+            return false;
+    return true;
+}
+
+/* An hstore as JSON text: {"PLACEHOLDER":"PLACEHOLDER"} */
+static bool is_map_of(struct str text, struct str bytes)
+{
+    const struct str parts[] = {STR("{\""), bytes, STR("\":\""), bytes, STR("\"}")};
+    for (size_t i = 0; i < COUNTOF(parts); text = str_from_pos(text, parts[i++].size))
+        if (!str_starts(text, parts[i]))
+            return false;
+    return text.size == 0;
+}
+
+static bool is_text_of(const struct json *value, struct str placeholder)
+{
+    struct str text;
+    return json_as_str(value, &text) && text.size >= u64_min(placeholder.size, UUID_TEXT_BYTES) &&
+           (str_eq(text, placeholder) || is_base64_of(text, placeholder) ||
+            is_hex_of(text, placeholder) || is_map_of(text, placeholder) ||
+            is_uuid_of(text, placeholder));
+}
+
+/* An array has one item for each byte, converted to its own type: a number, a date. Whatever the
+ * conversion is, two items are equal exactly if their bytes are. A real array may have the pattern
+ * of a short text by chance, so such a text is recognized only as numbers. */
+static bool spells(struct json_iter iter, struct str placeholder)
+{
+    enum { REPEATS_LEAST = 8, KINDS_LEAST = 4 };
+    const struct json *items[PIPELINE_PLACEHOLDER_MAX];
+    size_t repeats = 0, numbers = 0;
+    int64_t number;
+    for (size_t i = 0; i < COUNTOF(items) && json_next(&iter, NULL, &items[i]); i++) {
+        for (size_t k = 0; k < i; k++)
+            if (json_kind_of(items[i]) > JSON_STRING ||
+                json_equal(items[k], items[i]) != (placeholder.data[k] == placeholder.data[i]))
+                return false;
+        repeats += memchr(placeholder.data, placeholder.data[i], i) != NULL;
+        numbers += json_as_i64(items[i], &number) && number == (signed char)placeholder.data[i];
+    }
+    return numbers == placeholder.size ||
+           (repeats >= REPEATS_LEAST && placeholder.size - repeats >= KINDS_LEAST);
+}
+
+static bool stands_for(const struct json *value, struct str placeholder)
 {
     struct json_iter iter = json_iter(value);
     const struct json *item = value;
     if (iter.left <= 1) {
         (void)json_next(&iter, NULL, &item); /* of an array or a map */
-        return is_placeholder_text(item);
+        return is_text_of(item, placeholder);
     }
-    return iter.left == sizeof(PLACEHOLDER) - 1 && spells_placeholder(iter);
+    return iter.left == placeholder.size && spells(iter, placeholder);
 }
 
-bool debezium_has_placeholder(const struct json *row)
+/* The default always counts, because the topics may come from several connectors. */
+bool debezium_is_placeholder(const struct pipeline_definition *definition, const struct json *value)
+{
+    return stands_for(value, STR(PLACEHOLDER)) ||
+           (definition->placeholder.size > 0 && stands_for(value, definition->placeholder));
+}
+
+bool debezium_has_placeholder(const struct pipeline_definition *definition, const struct json *row)
 {
     const struct json *value;
     for (struct json_iter iter = json_iter(row); json_next(&iter, NULL, &value);)
-        if (debezium_is_placeholder(value))
+        if (debezium_is_placeholder(definition, value))
             return true;
     return false;
 }
 
-status debezium_row(const struct debezium_change *change, struct row_text *text,
+status debezium_row(const struct pipeline_definition *definition,
+                    const struct debezium_change *change, struct row_text *text,
                     struct arena *arena, const struct json **out)
 {
     const struct json *value;
     struct str name;
-    if (change->before == NULL || !debezium_has_placeholder(change->after)) {
+    if (change->before == NULL || !debezium_has_placeholder(definition, change->after)) {
         *out = change->after;
         return OK;
     }
     buf_byte(&text->out, '{');
     for (struct json_iter iter = json_iter(change->after); json_next(&iter, &name, &value);) {
-        if (debezium_is_placeholder(value)) {
+        if (debezium_is_placeholder(definition, value)) {
             TRY(row_spend(text, json_size(change->before) / 16));
             const struct json *before = json_get_str(change->before, name);
             value = json_is_null(before) ? value : before;

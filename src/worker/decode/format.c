@@ -35,14 +35,16 @@ struct call {
     struct framing framing;
     struct known_schema *given; /* the schema of a message of Pulsar; may be NULL */
     enum pipeline_key_format key_format;
+    const struct json *form; /* of a cleaned message; may be NULL */
 };
 /* A key or a value. Without a schema it is JSON as it was sent. */
 struct decoded {
     const struct json *json;
     struct known_schema *schema;
     struct shape *shape;
-    const struct json *type; /* of a key that is one value */
+    const struct json *type; /* of a key that is one value, or of a cleaned row */
     bool has_column_names;   /* the definition has given them, so no rule applies */
+    bool is_one_value;       /* a key without the names of its fields */
 };
 
 /* --- the decoder --- */
@@ -242,11 +244,26 @@ static status decode_bytes(const struct call *c, struct str bytes, struct decode
     return row_finish(&text, c->arena, &out->json);
 }
 
+/* `name` is a member of a cleaned message's form. */
+static status type_in_form(const struct call *c, const char *name, const struct json **out)
+{
+    struct row_text text = new_text(c);
+    if (json_get(c->form, name) == NULL)
+        return OK;
+    json_write(&text.out, json_get(c->form, name));
+    TRY(row_spend(&text, 0));
+    return schemas_keep(&c->decoder->schemas, buf_view(&text.out), c->diag, out);
+}
+
 static status decode_value(const struct call *c, struct str bytes, struct decoded *out)
 {
     const struct pipeline_definition *definition = c->decoder->definition;
     enum pipeline_format format = definition->format;
     struct frame frame;
+    if (c->form != NULL) {
+        TRY(type_in_form(c, "type", &out->type));
+        return row_parse(bytes, c->arena, c->diag, &out->json);
+    }
     if (format == PIPELINE_CSV)
         return decode_csv(c, definition->csv_columns, bytes, out);
     if (format == PIPELINE_BYTES)
@@ -326,7 +343,7 @@ static status single_key(const struct call *c, const struct json *value, struct 
     else
         TRY(plain_key_row(&text, c->key_format, plain, &shape));
     buf_byte(&text.out, '}');
-    *out = (struct decoded){.has_column_names = true};
+    *out = (struct decoded){.has_column_names = true, .is_one_value = true};
     TRY(shape_write_type(&row, c->diag, &type.out));
     TRY(schemas_keep(&c->decoder->schemas, buf_view(&type.out), c->diag, &out->type));
     return row_finish(&text, c->arena, &out->json);
@@ -352,6 +369,11 @@ static status decode_key(const struct call *c, struct str key, struct decoded *o
     struct frame frame;
     if (key.data == NULL)
         return FAIL(c->diag, INVALID, "the message deletes a row, but has no key");
+    if (c->form != NULL) {
+        out->json = json_get(c->form, "key");
+        out->has_column_names = json_bool_or(c->form, "key-has-columns", false);
+        return type_in_form(c, "key-type", &out->type);
+    }
     if (c->key_format != PIPELINE_KEY_AUTO)
         return single_key(c, NULL, NULL, key, out);
     if (definition->format == PIPELINE_BYTES)
@@ -432,6 +454,8 @@ static status type_of_member(const struct call *c, const struct decoded *event, 
                              const struct json **out)
 {
     const struct shape *shape = event->shape != NULL ? shape_core(event->shape) : NULL;
+    if (c->form != NULL)
+        *out = event->type;
     for (size_t i = 0; shape != NULL && i < shape->part_count; i++)
         if (str_is(shape->parts[i].name, name) && shape_is_row(shape->parts[i].shape))
             return schemas_type(&c->decoder->schemas, event->schema, shape->parts[i].shape, c->diag,
@@ -466,7 +490,7 @@ static status apply_event(const struct call *c, struct str key, const struct dec
         out->row = change.before;
         return map_row(c, false, &out->row);
     }
-    TRY(debezium_row(&change, &text, c->arena, &change.after));
+    TRY(debezium_row(c->decoder->definition, &change, &text, c->arena, &change.after));
     TRY(map_row(c, false, &change.before));
     TRY(map_row(c, false, &change.after));
     TRY(debezium_check_key(&change, named_key != NULL ? named_key : out->key, c->diag));
@@ -477,6 +501,13 @@ static status apply_event(const struct call *c, struct str key, const struct dec
 }
 
 /* --- a message --- */
+
+static bool is_marked(const struct call *c, const struct json *row)
+{
+    const struct pipeline_definition *definition = c->decoder->definition;
+    return definition->key != NULL &&
+           (debezium_marks_delete(definition, row) || json_bool_or(c->form, "deletes", false));
+}
 
 static status decode(const struct call *c, struct str key, struct str value,
                      struct format_record *out)
@@ -490,6 +521,8 @@ static status decode(const struct call *c, struct str key, struct str value,
     if (LIKELY(json_is(decoded.json, JSON_OBJECT))) {
         if (definition->format == PIPELINE_DEBEZIUM)
             return apply_event(c, key, &decoded, out);
+        out->is_marked = is_marked(c, decoded.json);
+        out->action = out->is_marked ? FORMAT_DELETE : FORMAT_ROW;
         TRY(map_row(c, false, &decoded.json));
         if (definition->key != NULL)
             watch_key(c->decoder, key, decoded.json);
@@ -509,23 +542,50 @@ static status decode(const struct call *c, struct str key, struct str value,
     return OK;
 }
 
-static struct call new_call(struct format_decoder *decoder, struct arena *arena, struct diag *diag)
+/* May take the key out of the value. */
+static status begin_call(struct format_decoder *decoder, struct format_message *m,
+                         struct arena *arena, struct diag *diag, struct call *out)
 {
-    return (struct call){decoder,
+    const struct schema_id id = {.kind = ID_OF_TOPIC, .number = m->version, .topic = m->topic};
+    *out = (struct call){decoder,
                          arena,
                          diag,
                          {decoder->definition, NULL, &decoder->scratch, diag},
-                         .key_format = decoder->definition->key_format};
+                         .key_format = decoder->definition->key_format,
+                         .form = m->form};
+    if (m->form != NULL) {
+        m->key = json_is(json_get(m->form, "key"), JSON_OBJECT) ? STR("") : (struct str){NULL, 0};
+        return OK;
+    }
+    if (m->topic.size == 0)
+        return m->headers.size > 0 && decoder->schemas.registry != NULL
+                   ? row_parse(m->headers, &decoder->scratch, diag, &out->framing.headers)
+                   : OK;
+    if (decoder->fixed_type == NULL)
+        TRY(schemas_by_id(&decoder->schemas, &id, diag, &out->given));
+    if (out->given == NULL || out->given->of_key == NULL)
+        return OK;
+    if (out->key_format == PIPELINE_KEY_AUTO)
+        out->key_format = out->given->of_key->key_format;
+    return pulsar_schema_split(out->given, arena, diag, &m->key, &m->value);
 }
 
-static status end_call(const struct call *c, status result, struct str key, struct str value,
-                       struct format_record *out)
+static void end_call(struct format_decoder *decoder)
+{
+    if (decoder->scratch.chunks != NULL)
+        arena_rewind(&decoder->scratch, SCRATCH_KEPT_BYTES);
+}
+
+status format_decode_message(struct format_decoder *decoder, const struct format_message *message,
+                             struct arena *arena, struct diag *diag, struct format_record *out)
 {
     struct format_record record = {.action = FORMAT_ROW};
+    struct format_message m = *message;
+    struct call call;
+    status result = begin_call(decoder, &m, arena, diag, &call);
     if (is_ok(result))
-        result = decode(c, key, value, &record);
-    if (c->decoder->scratch.chunks != NULL)
-        arena_rewind(&c->decoder->scratch, SCRATCH_KEPT_BYTES);
+        result = decode(&call, m.key, m.value, &record);
+    end_call(decoder);
     if (is_ok(result))
         *out = record;
     return result;
@@ -535,26 +595,137 @@ status format_decode(struct format_decoder *decoder, struct str key, struct str 
                      struct str headers, struct arena *arena, struct diag *diag,
                      struct format_record *out)
 {
-    struct call call = new_call(decoder, arena, diag);
-    status result = OK;
-    if (headers.size > 0 && decoder->schemas.registry != NULL)
-        result = row_parse(headers, &decoder->scratch, diag, &call.framing.headers);
-    return end_call(&call, result, key, value, out);
+    const struct format_message message = {.key = key, .value = value, .headers = headers};
+    return format_decode_message(decoder, &message, arena, diag, out);
 }
 
 status format_decode_version(struct format_decoder *decoder, struct str key, struct str value,
                              struct str topic, uint64_t version, struct arena *arena,
                              struct diag *diag, struct format_record *out)
 {
-    const struct schema_id id = {.kind = ID_OF_TOPIC, .number = version, .topic = topic};
-    struct call call = new_call(decoder, arena, diag);
-    status result = OK;
-    if (decoder->fixed_type == NULL)
-        result = schemas_by_id(&decoder->schemas, &id, diag, &call.given);
-    if (call.given != NULL && call.given->of_key != NULL) {
-        result = pulsar_schema_split(call.given, arena, diag, &key, &value);
-        if (call.key_format == PIPELINE_KEY_AUTO)
-            call.key_format = call.given->of_key->key_format;
+    const struct format_message message = {
+        .key = key, .value = value, .topic = topic, .version = version};
+    return format_decode_message(decoder, &message, arena, diag, out);
+}
+
+/* --- a message without its dropped fields --- */
+
+static void write_member(struct row_text *text, const char *name, const struct json *value)
+{
+    if (value == NULL)
+        return;
+    row_field(text, str_from(name));
+    json_write(&text->out, value);
+}
+
+/* `names_columns`: the key's fields are the table's key, so none of them may be dropped. */
+static status clean_key(const struct call *c, struct str key, bool names_columns,
+                        struct row_text *form)
+{
+    struct decoded decoded = {0};
+    const struct json *type;
+    TRY(decode_key(c, key, &decoded));
+    if (decoded.is_one_value)
+        return FAIL(c->diag, INVALID, "the key has no name, so it may be a dropped value");
+    TRY(type_of(c, &decoded, &type));
+    write_member(form, "key-type", type);
+    if (decoded.has_column_names) {
+        row_field(form, STR("key-has-columns"));
+        buf_str(&form->out, STR("true"));
+        write_member(form, "key", decoded.json);
+        return OK;
     }
-    return end_call(&call, result, key, value, out);
+    row_field(form, STR("key"));
+    return mapping_clean(c->decoder->definition, decoded.json, names_columns, form);
+}
+
+/* MySQL's connector can send the statement that has made the change, with all its values. */
+static void clean_source(const struct json *source, struct row_text *value)
+{
+    static const char *const statement[] = {"query", NULL};
+    struct json_writer w;
+    if (!json_is(source, JSON_OBJECT))
+        return;
+    row_field(value, STR("source"));
+    json_writer_init(&w, &value->out);
+    jw_object(&w);
+    (void)jw_members(&w, source, statement);
+    jw_end(&w);
+}
+
+/* Other members of an event may repeat the row's values, as MongoDB's updateDescription does. */
+static status clean_event(const struct call *c, struct str key, const struct decoded *event,
+                          struct row_text *value, struct row_text *form)
+{
+    static const char *const kept[] = {"op", "ts_ms", "transaction"};
+    const struct pipeline_definition *definition = c->decoder->definition;
+    const struct json *type = NULL;
+    struct debezium_change change;
+    TRY(debezium_read(event->json, c->diag, &change));
+    const struct json *rows[] = {change.before, change.after};
+    buf_byte(&value->out, '{');
+    for (size_t i = 0; i < COUNTOF(kept); i++)
+        write_member(value, kept[i], json_get(event->json, kept[i]));
+    clean_source(json_get(event->json, "source"), value);
+    for (size_t i = 0; i < COUNTOF(rows); i++) {
+        if (rows[i] == NULL)
+            continue;
+        row_field(value, i == 0 ? STR("before") : STR("after"));
+        TRY(mapping_clean(definition, rows[i], false, value));
+    }
+    buf_byte(&value->out, '}');
+    TRY(type_of_member(c, event, change.op == 'd' ? "before" : "after", &type));
+    write_member(form, "type", type);
+    bool needs_key = definition->key == NULL || (change.op == 'd' && change.before == NULL);
+    return needs_key && key.data != NULL ? clean_key(c, key, definition->key == NULL, form) : OK;
+}
+
+static status clean(const struct call *c, const struct format_message *m,
+                    struct format_cleaned *out)
+{
+    struct row_text value = new_text(c), form = new_text(c);
+    struct decoded decoded = {0};
+    const struct json *type;
+    if (m->value.size > ROW_BYTES_MAX || m->key.size > ROW_BYTES_MAX)
+        return FAIL(c->diag, INVALID, "the message has more than %d bytes", ROW_BYTES_MAX);
+    if (m->value.data != NULL)
+        TRY(decode_value(c, m->value, &decoded));
+    out->was_decoded = true;
+    buf_byte(&form.out, '{');
+    if (json_is_null(decoded.json)) {
+        TRY(clean_key(c, m->key, false, &form));
+    } else if (!json_is(decoded.json, JSON_OBJECT)) {
+        return FAIL(c->diag, INVALID, "the message is not an object");
+    } else if (c->decoder->definition->format == PIPELINE_DEBEZIUM) {
+        TRY(clean_event(c, m->key, &decoded, &value, &form));
+    } else {
+        TRY(type_of(c, &decoded, &type));
+        write_member(&form, "type", type);
+        if (is_marked(c, decoded.json)) { /* the mark itself may be dropped */
+            row_field(&form, STR("deletes"));
+            buf_str(&form.out, STR("true"));
+        }
+        TRY(mapping_clean(c->decoder->definition, decoded.json, false, &value));
+    }
+    buf_byte(&form.out, '}');
+    TRY(row_spend(&value, 0));
+    TRY(row_spend(&form, 0));
+    out->form = arena_copy(c->arena, buf_view(&form.out));
+    if (value.out.size > 0 &&
+        (out->value = arena_copy(c->arena, buf_view(&value.out))).data == NULL)
+        return NO_MEMORY(c->diag);
+    return out->form.data != NULL ? OK : NO_MEMORY(c->diag);
+}
+
+status format_clean(struct format_decoder *decoder, const struct format_message *message,
+                    struct arena *arena, struct diag *diag, struct format_cleaned *out)
+{
+    struct format_message m = *message;
+    struct call call;
+    *out = (struct format_cleaned){.was_decoded = false};
+    status result = begin_call(decoder, &m, arena, diag, &call);
+    if (is_ok(result))
+        result = clean(&call, &m, out);
+    end_call(decoder);
+    return result;
 }

@@ -31,6 +31,7 @@ struct format_record {
     const struct json *type;   /* as rows_input.type; lives as long as the decoder; may be NULL */
     const struct json *key;    /* names of the key's columns, if the message tells them; or NULL */
     const struct json *event;  /* the whole change event, in the same arena; or NULL */
+    bool is_marked;            /* a DELETE that is a whole row with a mark, and no tombstone */
     bool has_name_of_debezium; /* a plain row's schema is PREFIX.SCHEMA.TABLE.Value */
 };
 
@@ -58,3 +59,27 @@ status format_decode(struct format_decoder *decoder, struct str key, struct str 
 status format_decode_version(struct format_decoder *decoder, struct str key, struct str value,
                              struct str topic, uint64_t version, struct arena *arena,
                              struct diag *diag, struct format_record *out);
+
+/* --- messages without their dropped fields --- */
+
+/* A message in any of the ways above, or one that format_clean has made. */
+struct format_message {
+    struct str key, value, headers;
+    struct str topic; /* not empty: it has this `version` of that topic's schema in Pulsar */
+    uint64_t version;
+    const struct json *form; /* not NULL: `value` is cleaned, and the other members do not count */
+};
+status format_decode_message(struct format_decoder *decoder, const struct format_message *message,
+                             struct arena *arena, struct diag *diag, struct format_record *out);
+
+/* Both are JSON. `form` has what else a decoder needs: the types, and the key if it matters. */
+struct format_cleaned {
+    struct str value; /* data == NULL: a tombstone */
+    struct str form;
+    bool was_decoded; /* the value; this is also set after a failure */
+};
+/* Takes the definition's dropped fields out of a message. Decoding the result gives the same record
+ * as decoding the message. INVALID: the message cannot be decoded, or not be cleaned for
+ * certain. */
+status format_clean(struct format_decoder *decoder, const struct format_message *message,
+                    struct arena *arena, struct diag *diag, struct format_cleaned *out);

@@ -215,7 +215,8 @@ static status walk_member(struct walk *w, const struct place *place, const struc
     struct place inner = {.out = place->out, .is_repeated = place->is_repeated};
     if (rule != NULL || has_inner)
         TRY(join(w, place->path, name, ".", &inner.path));
-    if (!w->is_type && (has_inner || action == PIPELINE_FLATTEN) && debezium_is_placeholder(value))
+    if (!w->is_type && (has_inner || action == PIPELINE_FLATTEN) &&
+        debezium_is_placeholder(w->definition, value))
         return FAIL(w->diag, INVALID,
                     "the event lacks the value of %.*s, whose fields the pipeline maps; set "
                     "REPLICA IDENTITY FULL on the source table, and update the row",
@@ -282,5 +283,72 @@ status mapping_type(const struct pipeline_definition *definition, const struct j
                     struct row_text *text)
 {
     TRY(walk(&(struct walk){.definition = definition, .is_type = true}, type, text));
+    return row_spend(text, 0);
+}
+
+/* --- only dropping --- */
+
+static status clean(struct walk *w, struct place place, const struct json *value, struct buf *out);
+
+static status clean_member(struct walk *w, const struct place *place, const struct json *object,
+                           struct str name, const struct json *value, struct buf *out)
+{
+    bool has_inner = false;
+    struct str twin = STR("");
+    const struct pipeline_rule *rule = find_rule(w, place, object, name, &has_inner, &twin);
+    struct place inner = {.out = place->out};
+    if (twin.size > 0 && rule == NULL && !has_inner)
+        return FAIL(w->diag, INVALID, "two fields differ only in letter case");
+    if (rule != NULL && rule->action == PIPELINE_DROP)
+        inner.out = NULL;
+    else if (rule != NULL && rule->action == PIPELINE_LIFT)
+        inner.out = out;
+    if (inner.out == NULL && !has_inner)
+        return w->is_key ? FAIL(w->diag, INVALID, "a field of the key is dropped") : OK;
+    write_name(w, name, out);
+    if (!has_inner) {
+        json_write(out, value);
+        return OK;
+    }
+    TRY(join(w, place->path, name, ".", &inner.path));
+    return clean(w, inner, value, out);
+}
+
+/* For the top level, and for a value that has rules inside it. Without `place.out` only the lifted
+ * fields are written. */
+static status clean(struct walk *w, struct place place, const struct json *value, struct buf *out)
+{
+    bool is_object = json_is(value, JSON_OBJECT);
+    const struct json *item;
+    struct str name;
+    if (!is_object && !json_is(value, JSON_ARRAY)) {
+        bool is_placeholder = debezium_is_placeholder(w->definition, value);
+        if (json_is(value, JSON_STRING) && place.out != NULL && !is_placeholder)
+            return FAIL(w->diag, INVALID, "a text is in the place of a struct");
+        if (place.out != NULL || is_placeholder)
+            json_write(out, value);
+        else
+            buf_str(out, STR("null"));
+        return OK;
+    }
+    buf_byte(out, is_object ? '{' : '[');
+    for (struct json_iter iter = json_iter(value); json_next(&iter, &name, &item);) {
+        if (is_object) {
+            TRY(clean_member(w, &place, value, name, item, out));
+            continue;
+        }
+        TRY(clean(w, place, item, out));
+        buf_str(out, iter.left > 0 ? STR(",") : STR(""));
+    }
+    buf_byte(out, is_object ? '}' : ']');
+    return OK;
+}
+
+status mapping_clean(const struct pipeline_definition *definition, const struct json *row,
+                     bool is_key, struct row_text *text)
+{
+    struct walk w = {
+        .definition = definition, .is_key = is_key, .arena = text->out.arena, .diag = text->diag};
+    TRY(clean(&w, (struct place){.out = &text->out}, row, &text->out));
     return row_spend(text, 0);
 }

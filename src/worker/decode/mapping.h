@@ -17,3 +17,8 @@ status mapping_row(const struct pipeline_definition *definition, const struct js
 /* Writes the Iceberg struct of the rows that mapping_row makes of rows with this type. */
 status mapping_type(const struct pipeline_definition *definition, const struct json *type,
                     struct row_text *text);
+/* Writes a row or a key without its dropped fields. All other fields keep their names and places,
+ * so that mapping_row can follow later, also with other rules. INVALID: it is not certain where a
+ * dropped value is. */
+status mapping_clean(const struct pipeline_definition *definition, const struct json *row,
+                     bool is_key, struct row_text *text);

@@ -223,6 +223,8 @@ static status commit_before_question(struct loop *loop)
     TRY(commit(loop));
     if (ingest->changed != NULL)
         return OK;
+    if (question.kind == NULL)
+        return ingest__start_over(ingest, "a message must begin a commit", loop->diag);
     ingest->question = question;
     *loop->diag = why;
     return loop->result;

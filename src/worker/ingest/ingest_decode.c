@@ -12,28 +12,37 @@
 
 enum { ROUTE_BYTES_MAX = 128 };
 
+status ingest__unwrap(struct ingest *ingest, const struct ingest_message *message,
+                      struct arena *arena, struct diag *diag, struct ingest_message *out_whole,
+                      struct format_message *out)
+{
+    struct source_label label;
+    *out_whole = *message;
+    *out = (struct format_message){.key = message->key, .value = message->value};
+    if (ingest__is_cleaned(message))
+        return ingest__take_form(out_whole, arena, diag, &out->form);
+    TRY(ingest__label(ingest, message, arena, diag, &label));
+    if (label.unreadable.size > 0)
+        return FAIL(diag, INVALID, "%.*s", STR_ARG(label.unreadable));
+    if (ingest__needs_headers(ingest, message))
+        TRY(ingest__keep(message, false, arena, diag, out_whole));
+    out->headers = out_whole->headers;
+    if (!label.has_schema || ingest->definition.registry_api != PIPELINE_IN_BROKER)
+        return OK;
+    out->topic = message->topic;
+    out->version = label.schema_version;
+    return label.has_schema_hash ? ingest__check_schema(ingest, message->topic, &label, arena, diag)
+                                 : OK;
+}
+
 status ingest__decode(struct ingest *ingest, const struct ingest_message *message,
                       struct arena *arena, struct diag *diag, struct ingest_decoded *out)
 {
     struct ingest_message whole;
-    struct source_label label;
-    TRY(ingest__label(ingest, message, arena, diag, &label));
-    if (label.unreadable.size > 0)
-        return FAIL(diag, INVALID, "%.*s", STR_ARG(label.unreadable));
-    if (ingest__needs_headers(ingest, message)) {
-        TRY(ingest__keep(message, false, arena, diag, &whole));
-        message = &whole;
-    }
-    if (label.has_schema && ingest->definition.registry_api == PIPELINE_IN_BROKER) {
-        if (label.has_schema_hash)
-            TRY(ingest__check_schema(ingest, message->topic, &label, arena, diag));
-        TRY(format_decode_version(ingest->decoder, message->key, message->value, message->topic,
-                                  label.schema_version, arena, diag, &out->record));
-    } else {
-        TRY(format_decode(ingest->decoder, message->key, message->value, message->headers, arena,
-                          diag, &out->record));
-    }
-    ingest__extras(message, ingest->definition.parts, &out->extras);
+    struct format_message sent;
+    TRY(ingest__unwrap(ingest, message, arena, diag, &whole, &sent));
+    TRY(format_decode_message(ingest->decoder, &sent, arena, diag, &out->record));
+    ingest__extras(&whole, ingest->definition.parts, &out->extras);
     out->input = (struct rows_input){out->record.row, out->record.type, out->extras.items,
                                      out->extras.count};
     return OK;
@@ -142,7 +151,7 @@ status ingest__identify(struct ingest *ingest, const struct ingest_message *mess
     *out = (struct ingest_id){.is_row = false};
     TRY(try_id(ingest, message, arena, diag, out));
     delete.value = ingest__reads_events(ingest) ? STR("{\"op\":\"d\"}") : (struct str){NULL, 0};
-    if (!out->is_row && message->key.data != NULL)
+    if (!out->is_row && (message->key.data != NULL || ingest__is_cleaned(message)))
         TRY(try_id(ingest, &delete, arena, diag, out));
     if (out->is_row)
         return OK;

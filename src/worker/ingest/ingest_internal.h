@@ -251,7 +251,9 @@ struct ingest_question {
     int64_t offset;
     struct str table; /* ... and its new key; or NULL */
     const struct json *key;
-    bool is_next; /* the positions are not beyond the message, so they may be committed */
+    /* The positions are not beyond the message, so they may be committed. Without a `kind` the task
+     * then starts over. */
+    bool is_next;
 };
 
 struct ingest {
@@ -441,8 +443,27 @@ status ingest__check_schema(struct ingest *ingest, struct str topic,
                             const struct source_label *label, struct arena *arena,
                             struct diag *diag);
 
+/* --- ingest_clean.c --- */
+
+/* What the rejected table gets of a message, and of the reason. Both are in `scrap`. */
+struct ingest_rejection {
+    struct ingest_message message;
+    struct str cause;  /* for a question */
+    struct str reason; /* the cause, and whether the message's content is lost */
+};
+status ingest__clean(struct ingest *ingest, const struct ingest_message *message, struct str cause,
+                     struct diag *diag, struct ingest_rejection *out);
+bool ingest__is_cleaned(const struct ingest_message *message);
+/* Takes the form out of the headers of a cleaned message. INVALID: it has only its position. */
+status ingest__take_form(struct ingest_message *message, struct arena *arena, struct diag *diag,
+                         const struct json **out);
+
 /* --- ingest_decode.c --- */
 
+/* `out_whole` has the headers that belong in a column. INVALID. */
+status ingest__unwrap(struct ingest *ingest, const struct ingest_message *message,
+                      struct arena *arena, struct diag *diag, struct ingest_message *out_whole,
+                      struct format_message *out);
 status ingest__decode(struct ingest *ingest, const struct ingest_message *message,
                       struct arena *arena, struct diag *diag, struct ingest_decoded *out);
 /* The topic or the route that is part of the table's name; empty: none is. INVALID. */
@@ -540,9 +561,11 @@ status ingest__carry_release(struct ingest *ingest, struct diag *diag, struct bu
 /* Names the key's columns as unfilled, or `*` if there are none. */
 void ingest__doubt(struct ingest_sink *sink, const char *why);
 bool ingest__has_one_topic(const struct ingest *ingest, const struct ingest_sink *sink);
-/* For each new change event, after the sink's batch was begun. */
-void ingest__watch_snapshots(struct ingest_sink *sink, struct ingest_partition *partition,
-                             const struct json *event);
+/* For each new change event, after the sink's batch was begun. A failure may come with
+ * `question`. */
+status ingest__watch_snapshots(struct ingest *ingest, struct ingest_sink *sink,
+                               struct ingest_partition *partition, const struct json *event,
+                               struct diag *diag);
 /* The same for each of them that has a row, in the order of the topic. */
 status ingest__watch_columns(struct ingest *ingest, struct ingest_sink *sink,
                              const struct format_record *record, struct diag *diag);

@@ -81,6 +81,7 @@ static status settle(struct ingest *ingest, const struct ingest_message *message
                      struct diag *why)
 {
     struct ingest_id id = {.is_row = false};
+    struct ingest_rejection stored;
     if (result.code != STATUS_INVALID)
         return result;
     struct str text = ingest__reason(why, &ingest->scrap);
@@ -91,18 +92,21 @@ static status settle(struct ingest *ingest, const struct ingest_message *message
         TRY(ingest__identify(ingest, message, &ingest->scrap, why, &id));
     if (ingest__carry_holds(ingest, &id))
         return ingest__carry_hold(ingest, message, why);
+    TRY(ingest__clean(ingest, message, text, why, &stored));
     /* The rejected table would not have the content of an unreadable message. */
     if ((ingest->definition.stops_on_reject || message->label.unreadable.size > 0) &&
         !ingest->replay.is_running &&
         message->offset >= ingest__partition_of(message)->rejects_before)
-        return ask(ingest, message, text, why);
-    TRY(count_reason(ingest, text, why));
+        return ask(ingest, message, stored.cause, why);
+    TRY(count_reason(ingest, stored.reason, why));
     if (!ingest__has_keys(ingest))
-        return ingest__reject(ingest, message, ingest->definition.name, text, why);
+        return ingest__reject(ingest, &stored.message, ingest->definition.name, stored.reason, why);
     if (ingest__carries(ingest))
         TRY(ingest__carry_note_rejected(ingest, message, &id, why));
     TRY(ingest__note_order_of_id(ingest, message, &id, why));
-    return ingest__missing_add(ingest, message, &id, text, why);
+    if (ingest__is_cleaned(&stored.message)) /* the id that the next task will find */
+        TRY(ingest__identify(ingest, &stored.message, &ingest->scrap, why, &id));
+    return ingest__missing_add(ingest, &stored.message, &id, stored.reason, why);
 }
 
 /* --- rows --- */
@@ -307,7 +311,8 @@ static status place(struct ingest *ingest, const struct ingest_message *message,
         TRY(ingest__not_the_message(ingest__begin_batch(ingest, sink, diag)));
     }
     if (ingest__reads_events(ingest) && message->live != NULL) {
-        ingest__watch_snapshots(sink, ingest__partition_of(message), row.record.event);
+        TRY(ingest__watch_snapshots(ingest, sink, ingest__partition_of(message), row.record.event,
+                                    diag));
         TRY(ingest__shared_note_event(ingest, ingest__partition_of(message), row.record.event,
                                       diag));
     }
@@ -369,7 +374,7 @@ static status take_new(struct ingest *ingest, const struct ingest_message *messa
         *diag = why;
     }
     status result = settle(ingest, message, placed, diag);
-    ingest->question.is_next = ingest->question.kind != NULL;
+    ingest->question.is_next |= ingest->question.kind != NULL;
     return result;
 }
 

@@ -268,14 +268,39 @@ static void an_unavailable_value_is_filled_or_marked(void **state)
             struct str row =
                 arena_printf(&bed->arena, "{'id':1,'a':%s}", b < 2 ? forms[i] : "'old'");
             row_is(bed, event.data, row.data);
-            assert_int_equal(debezium_has_placeholder(bed->record.row), b < 2);
+            assert_int_equal(debezium_has_placeholder(&bed->definition, bed->record.row), b < 2);
         }
+    }
+}
+
+static void a_connectors_own_placeholder(void **state)
+{
+    static const struct {
+        const char *value;
+        bool stands_for_it;
+    } cases[] = {{"'n/a!'", true},
+                 {"'bi9hIQ=='", true},
+                 {"'6e2f6121'", true},
+                 {"'0807b9c4-dbbc-3bb7-9a0c-6f165f55968b'", true},
+                 {"[110,47,97,33]", true},
+                 {"'b68a35a7-17ad-35b3-af2a-ae46edb4545a'", true}, /* the default, as a UUID */
+                 {"[1,2,3,4]", false},
+                 {"'n/a'", false}};
+    struct bed *bed = *state;
+    bed_open(bed, "{'key':['id']}");
+    bed->definition.placeholder = STR("n/a!");
+    for (size_t i = 0; i < COUNTOF(cases); i++) {
+        struct str row = arena_printf(&bed->arena, "{'id':1,'a':%s}", cases[i].value);
+        row_is(bed, row.data, row.data);
+        assert_int_equal(debezium_has_placeholder(&bed->definition, bed->record.row),
+                         cases[i].stands_for_it);
     }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {BED_TEST(json_objects),
+                                       BED_TEST(a_connectors_own_placeholder),
                                        BED_TEST(a_message_that_never_fits_is_refused),
                                        BED_TEST(json_as_people_send_it),
                                        BED_TEST(connect_types),

@@ -166,7 +166,7 @@ static status begin_hold(struct ingest *ingest, struct ingest_sink *sink, const 
         return ingest__no_memory(diag);
     *hold = (struct ingest_hold){recent, sink, key};
     for (struct json_iter iter = json_iter(row); json_next(&iter, &name, &value);) {
-        if (!debezium_is_placeholder(value))
+        if (!debezium_is_placeholder(&ingest->definition, value))
             continue;
         if (!ARENA_GROW(&ingest->batch, hold->lacked, hold->lacked_count, capacity) ||
             (hold->lacked[hold->lacked_count++] = arena_copy(&ingest->batch, name)).data == NULL)
@@ -208,11 +208,11 @@ static status merge(struct ingest *ingest, const struct ingest_sink *sink,
     json_writer_init(&w, &text);
     jw_object(&w);
     for (struct json_iter iter = json_iter(row->input.row); json_next(&iter, &name, &value);) {
-        if (debezium_is_placeholder(value)) {
+        if (debezium_is_placeholder(&ingest->definition, value)) {
             if (rows_column_of(sink->batch, name) == ROWS_DROPPED)
                 continue;
             value = json_get_str(before, name);
-            if (json_is_null(value) || debezium_is_placeholder(value))
+            if (json_is_null(value) || debezium_is_placeholder(&ingest->definition, value))
                 return refuse(recent, name, diag);
         }
         jw_key_str(&w, name);
@@ -228,7 +228,7 @@ status ingest__carry(struct ingest *ingest, struct ingest_sink *sink,
                      struct str key, struct diag *diag, bool *out_is_held)
 {
     struct ingest_recent *recent = NULL;
-    if (!debezium_has_placeholder(row->input.row))
+    if (!debezium_has_placeholder(&ingest->definition, row->input.row))
         return OK;
     if (!ingest__carries(ingest)) {
         ingest->follows_rows = true;

@@ -105,7 +105,7 @@ status ingest__check_tombstone(struct ingest *ingest, struct ingest_sink *sink,
 {
     if (!sink->tombstones.has_begun)
         begin_batch(ingest, sink);
-    if (row->record.action != FORMAT_DELETE)
+    if (row->record.action != FORMAT_DELETE || row->record.is_marked)
         return test_row(ingest, sink, message, row, key, diag);
     if (sink->key_test & DIFFERS)
         return FAIL(diag, INVALID,

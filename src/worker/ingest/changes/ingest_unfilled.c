@@ -45,8 +45,9 @@ static bool is_empty(const struct ingest_sink *sink)
 
 /* Other partitions may be ahead with the same snapshot, so only this one shows that there were
  * earlier events. The only row of a table is marked as the last, not as the first. */
-void ingest__watch_snapshots(struct ingest_sink *sink, struct ingest_partition *partition,
-                             const struct json *event)
+status ingest__watch_snapshots(struct ingest *ingest, struct ingest_sink *sink,
+                               struct ingest_partition *partition, const struct json *event,
+                               struct diag *diag)
 {
     struct str op = STR(""), mark = STR("");
     bool was_past = partition->is_past_snapshot;
@@ -57,12 +58,19 @@ void ingest__watch_snapshots(struct ingest_sink *sink, struct ingest_partition *
     bool begins = str_starts(mark, STR("first")) ? source_is_position(&partition->anchor.at)
                                                  : was_past && is_last;
     partition->is_past_snapshot = is_last || !str_is(op, "r");
-    if (begins && !is_empty(sink))
-        ingest__doubt(sink, sink->key == NULL
-                                ? "a new snapshot of the source began when the table had rows; "
-                                  "without a key they are there twice"
-                                : "a new snapshot of the source began when the table had rows; "
-                                  "those that the source has deleted without an event stay");
+    if (!begins || is_empty(sink))
+        return OK;
+    /* The owner may empty the table before answering, and no older event may come after that. */
+    if (ingest->definition.stops_on_doubt && !is_last && ingest__has_moved(partition)) {
+        ingest->question = (struct ingest_question){.is_next = true};
+        return FAIL(diag, FENCED, "a new snapshot of the source begins");
+    }
+    ingest__doubt(sink, sink->key == NULL
+                            ? "a new snapshot of the source began when the table had rows; "
+                              "without a key they are there twice"
+                            : "a new snapshot of the source began when the table had rows; "
+                              "those that the source has deleted without an event stay");
+    return OK;
 }
 
 /* --- names --- */
