@@ -81,8 +81,9 @@ def test_a_question_and_older_rejected_messages_lose_a_dropped_value(group: Any)
     with lake(group) as here:
         topic, keyed = here.topic(), here.topic()
         here.catalog.create_table("db.t", ONLY_ID.append(pyarrow.field("card", pyarrow.int64())))
-        here.broker.produce(topic, [json.dumps({"id": "no number", "card": 1}), json.dumps({"card": CARD, "id": "x"})])
-        here.broker.produce(keyed, [{"key": "1", "value": '{"id": 1}'}, {"key": CARD, "value": None}])
+        here.broker.produce(topic, [json.dumps({"id": "x"}), json.dumps({"card": CARD, "id": "x"})])
+        here.broker.produce(keyed, [{"key": "1", "value": '{"id": 1}'},
+                                    {"key": CARD, "value": None}])
         here.pipeline("t", topic)
         here.pipeline("keyed", keyed, key=["id"], drop=["card"])
         expect(CARD not in str(here.asked("keyed", "rejected")), "the question quotes the key")

@@ -43,7 +43,8 @@ def test_a_pipeline_that_is_made_again_asks_before_it_doubles_rows(group: Any) -
         here.catalog.create_table("db.r_b", WITH_IDENTIFIER)
         here.broker.produce(topic, numbered(2, 3, shop="b"))
         here.committed("t", 3)
-        expect(ids(here.rows("t")) == [0, 1, 2] and ids(here.rows("r_a")) == [0, 0, 1, 1], "as chosen")
+        expect(ids(here.rows("t")) == [0, 1, 2] and ids(here.rows("r_a")) == [0, 0, 1, 1],
+               "as chosen")
         expect("--key id" in here.asked("routed", "existing-table")["question"]["text"], "the key")
         expect("not about offsets" in refusal(here, "routed", "latest"), "it would skip messages")
 
@@ -79,8 +80,8 @@ def test_a_dropped_table_is_restored_or_given_up(group: Any) -> None:
         here.answer("routed", "recreate")
         for name in ("t", "routed"):
             here.committed(name, 4)
-        expect([ids(here.rows(name)) for name in ("t", "r_a", "r_b")] == [[0, 1, 2, 3], [3], [1, 2]],
-               "the rows")
+        found = [ids(here.rows(name)) for name in ("t", "r_a", "r_b")]
+        expect(found == [[0, 1, 2, 3], [3], [1, 2]], found)
 
 
 def test_what_may_make_a_table_differ_is_asked_before_the_commit(group: Any) -> None:

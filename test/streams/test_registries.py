@@ -128,7 +128,7 @@ def test_framings_and_contexts(group: Any) -> None:
             return {part.value: write({"id": number}, context), "headers": context.headers}
         start(here, "header", [*(in_header(MessageField.VALUE, n) for n in (1, 2)), framed(1, 3),
                                in_header(MessageField.KEY, 2)],
-              format="avro", registry=registry.url, key=["id"])
+              format="avro", registry=registry.url, key=["id"], on_doubt="report")
         start(here, "context", [framed(1, 1)], format="avro", registry=registry.url,
               registry_context="eu")
         start(here, "two", [{"value": order(1),

@@ -43,7 +43,8 @@ def test_a_single_node_on_s3_with_access_control(group: Any) -> None:
         token = tarn("auth", "init", "--data", node.data)["token"]
         broker.produce(topic, [*numbered(0, 6, 2), "no JSON"])
         tarn("pipeline", "create", "t", "--warehouse", "s3", "--brokers", broker.address,
-             "--topic", topic, "--table", "db.t", "--key", "id", "--freshness", "1s")
+             "--topic", topic, "--table", "db.t", "--key", "id", "--freshness", "1s",
+             "--on-reject", "table")
         until_rows(7)
         broker.produce(topic, numbered(4, 8, 2, note="new"))
         until_rows(11)

@@ -19,7 +19,7 @@ from confluent_kafka.serialization import DoubleSerializer, IntegerSerializer
 from harness import expect
 from schema_registry import Serializers
 from test_formats import expect_reasons, expect_types, record, registry_url
-from streams import Streams, lake, reporting_lake
+from streams import Streams, lake
 
 TEN = dt.datetime(2024, 1, 1, 10, tzinfo=dt.timezone.utc)
 TEN_S = int(TEN.timestamp())
@@ -27,7 +27,7 @@ TEN_S = int(TEN.timestamp())
 
 @contextlib.contextmanager
 def roomy_lake(group: Any) -> Iterator[Streams]:
-    with reporting_lake(group, workers=0) as here:
+    with lake(group, workers=0) as here:
         here.worker("--parallel", "16")
         yield here
 
@@ -126,6 +126,7 @@ def test_keys_in_binary_forms_and_keys_that_differ(group: Any) -> None:
         "long": (struct.Struct(">q").pack, [7, -(1 << 40)]),
         "double": (DoubleSerializer(), [0.5, 0.1])}
     with roomy_lake(group) as here:
+        here.defaults = {"on-doubt": "report"}  # to see which messages are rejected
         # Iceberg allows no double as an identifier field, so a pipeline does not make this table.
         here.catalog.create_table("db.double", pyarrow.schema({"id": pyarrow.float64()}))
         for form, (write, keys) in forms.items():
