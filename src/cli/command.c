@@ -195,6 +195,8 @@ const struct flag *flag_short(char short_name)
     return NULL;
 }
 
+#define PARTITION_ZONE "of partition values that name none, for example UTC or Europe/Berlin"
+
 /* Flags whose meaning in one noun or command needs other words. "" stands for each sub-command. */
 static const struct {
     const char *verb, *sub;
@@ -255,7 +257,18 @@ static const struct {
      {"time-zone", 0, "ZONE", "of times that name none, for example Europe/Berlin"}},
     {"table",
      "load",
-     {"property", 'p', "KEY=VALUE", "a property of a new table; may be given several times"}}};
+     {"property", 'p', "KEY=VALUE", "a property of a new table; may be given several times"}},
+    {"table", "load", {"yes", 'y', "", "append also to a table with identifier fields"}},
+    {"import",
+     "",
+     {"yes", 'y', "", "also take tables that Lake Formation or row-level security guards in Glue"}},
+    {"table", "adopt", {"time-zone", 0, "ZONE", PARTITION_ZONE}},
+    {"table", "register", {"time-zone", 0, "ZONE", PARTITION_ZONE}},
+    {"import", "", {"time-zone", 0, "ZONE", PARTITION_ZONE}},
+    {"table",
+     "register",
+     {"property", 'p', "KEY=VALUE",
+      "hudi-timeline.base-files-only=true shows a Hudi table without its log files"}}};
 
 /* `tarn serve` takes the locations of its warehouses; all other commands only name one. */
 const struct flag *flag_as_shown(const struct cli_command *command, const struct flag *flag)

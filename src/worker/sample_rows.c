@@ -5,6 +5,7 @@
  */
 #include "worker/sample_rows.h"
 
+#include "state/catalog/followed/behind.h"
 #include "table/scan/where.h"
 #include "worker/compact/compact_internal.h"
 #include "worker/duckdb/columns.h"
@@ -104,6 +105,8 @@ static status show_files(struct compact_job *job, const struct sample_rows *samp
     if (sample->where.size > 0)
         TRY(scan_where_parse(job->task->arena, sample->where, diag, &where));
     TRY(compact_view_open(job, where, diag));
+    if (job->table.snapshot_id == NULL)
+        TRY(followed_check_current(job->table.metadata->properties, diag));
     TRY(compact_snapshot_read(job, NULL, job->task->arena, diag));
     TRY(sample_schema(job->table.metadata, job->task->arena, diag, w, &schema));
     jw_put_str(w, "table-uuid", job->table.metadata->uuid);

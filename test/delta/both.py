@@ -106,8 +106,8 @@ class Formats(Lake):
         return self.tarn("table", "register", f"ns.{name}",
                          files.url(f"{self.root}/theirs/{name}/_delta_log"), *flags, **options)
 
-    def adopt(self, name):
-        self.register(name)
+    def adopt(self, name, *flags):
+        self.register(name, *flags)
         self.tarn("table", "adopt", f"ns.{name}")
         return self.table(name)
 
@@ -152,6 +152,17 @@ class Formats(Lake):
     def until_followed(self, name, version):
         until(lambda: json.loads(self.table(name).properties["delta-log.state"]).get(
             "version", 0) == version, f"{name} follows version {version}")
+
+    def until_behind(self, name, words):
+        """Until a load fails with these words."""
+        until(lambda: words in self.load(name).json().get("error", {}).get("message", ""),
+              f"{name} is refused with: {words}")
+
+    def until_caught_up(self, name):
+        until(lambda: self.load(name).ok, f"{name} is served again")
+
+    def load(self, name):
+        return self.send("GET", f"/v1/{self.warehouse}/namespaces/ns/tables/{name}")
 
     def stage(self, name, *actions, ahead=1, info=None):
         """Writes a commit as a Delta client does; the request that asks to ratify it."""

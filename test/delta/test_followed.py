@@ -145,6 +145,7 @@ def test_adopt_and_release():
 def test_a_log_that_goes_back_takes_no_rows_from_iceberg():
     lake = shared()
     folder = imported(lake, "back", rows(1), rows(2))
+    lake.admin.tarn("point", "create", "whole")
     files.remove(f"{folder}/_delta_log/{1:020}.json")
     with refused("has gone back from version 1 to 0"):
         lake.task("follow-delta-log", "back")
@@ -152,7 +153,9 @@ def test_a_log_that_goes_back_takes_no_rows_from_iceberg():
         lake.tarn("table", "adopt", "ns.back")
     with refused("ends at version 0, but has had version 1"):
         lake.tarn("table", "verify", "ns.back")
-    assert ids(lake.as_iceberg("back")) == [1, 2]
+    lake.until_behind("back", "has gone back")
+    assert ids(lake.changed(warehouse="lake@whole").as_iceberg("back")) == [1, 2]
+    lake.admin.tarn("point", "drop", "whole", "--yes")
     lake.tarn("table", "register", "ns.back", f"{folder}/_delta_log", "--overwrite")
     assert ids(lake.as_iceberg("back")) == [1]
 

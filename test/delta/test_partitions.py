@@ -7,7 +7,7 @@ import re
 
 import files
 import pyarrow as pa
-from both import SHARED, ids, shared
+from both import SHARED, ids, shared, write_log
 from checksum import lines
 from lake import refused
 from pyiceberg.io.pyarrow import _dataframe_to_data_files
@@ -72,7 +72,7 @@ def test_a_compaction_keeps_the_spelling_of_values():
     lake = shared()
     data = pa.concat_tables([sales(1, shop=""), sales(2, shop=None)])
     without_zones(lake.by_path("as_is", data, partition_by=["at", "shop"]))
-    lake.adopt("as_is")
+    lake.adopt("as_is", "--time-zone", "UTC")
     assert lines(lake.as_iceberg("as_is")) == lines(data)
     lake.rewrite("as_is")
     added, removed = ({frozenset(each["partitionValues"].items())
@@ -81,17 +81,49 @@ def test_a_compaction_keeps_the_spelling_of_values():
     assert lines(lake.as_delta("as_is")) == lines(lake.sql("FROM lake.ns.as_is")) == lines(data)
 
 
-def test_times_with_and_without_a_zone_are_not_merged():
+def test_times_with_and_without_a_zone_are_merged_only_in_utc():
     lake = shared()
-    without_zones(lake.by_path("zones", sales(1), partition_by=["at"]))
-    lake.adopt("zones").append(sales(1))
+    for name, zone in ("zones", "Europe/London"), ("one_zone", "UTC"):
+        without_zones(lake.by_path(name, sales(1), partition_by=["at"]))
+        lake.adopt(name, "--time-zone", zone).append(sales(1))
     with refused("with and without a zone"):
         lake.rewrite("zones")
-    lake.set("zones", {"delta-log.times-in-utc": "true"})
-    assert lake.rewrite("zones")["added-data-files"] == 1
+    with refused("would keep their old times"):
+        lake.set("zones", {"partition-time-zone": "UTC"})
+    assert lake.rewrite("one_zone")["added-data-files"] == 1
 
 
-def test_a_registration_warns_of_partition_times():
+def hours(lake, name):
+    return sorted(each.hour for each in lake.as_iceberg(name)["at"].to_pylist())
+
+
+def test_partition_times_need_a_zone():
     lake = shared()
-    without_zones(lake.by_path("warned", sales(1), partition_by=["at"]))
-    assert "no time zone are read as UTC" in lake.register("warned", with_notes=True)
+    without_zones(lake.by_path("local", sales(12), partition_by=["at"]))
+    for flags, words in (([], "names no time zone"), (["--time-zone", "Mars"], "no time zone"),
+                         (["-p", "gc.enabled=true"], "Set gc.enabled afterwards")):
+        with refused(words):
+            lake.register("local", *flags)
+    lake.register("local", "--time-zone", "Asia/Tokyo")
+    assert hours(lake, "local") == [3]
+    lake.tarn("table", "adopt", "ns.local", "--time-zone", "Europe/Berlin")
+    assert hours(lake, "local") == [11]
+    lake.rewrite("local")
+    assert hours(lake, "local") == [11]
+    assert [each["partitionValues"] for each in lake.newest("local", "add")] == [
+        {"at": "2024-01-01 12:00:00"}]
+
+
+def test_a_followed_table_waits_for_its_zone():
+    lake = shared()
+    folder = lake.by_path("later", sales(1).slice(0, 0), partition_by=["at"])
+    lake.register("later")
+    action = lake.add_action("later", sales(12).drop_columns("at"))
+    action["add"]["partitionValues"] = {"at": "2024-01-01 12:00:00"}
+    write_log(f"{folder}/_delta_log/{1:020}.json", action)
+    lake.until_behind("later", "names no time zone")
+    for choice, hour in ({"delta-log.times-in-utc": "true"}, 12), (
+            {"partition-time-zone": "America/New_York"}, 17):
+        lake.set("later", choice)
+        lake.until_caught_up("later")
+        assert hours(lake, "later") == [hour]

@@ -26,6 +26,7 @@ def trouble_with(lake, source):
     files.copy_all(source, f"{lake.root}/{name}/ns/{name}")
     try:
         lake.tarn("table", "register", f"ns.{name}", "--rewrite-files", "--yes",
+                  "--time-zone", "UTC",  # as the expected rows were read
                   files.url(f"{lake.root}/{name}/ns/{name}/_delta_log"))
     except AssertionError as refusal:
         return {"import": str(refusal)}

@@ -164,13 +164,22 @@ def test_the_log_of_a_stream():
         adopt(f"stream_{name}", "_spark_metadata")
 
 
-def test_partition_times_get_a_warning():
+def test_partition_times_need_a_zone():
     lake, hive = door.shared()
     create("timed", {}, keys="hour timestamp")
-    partition = hive.add_partition(door.partition("timed", "2024-01-01 09:00:00"))
-    door.put(partition.sd.location, rows(1))
+    # In winter, in the hour that Berlin skips, just after it, in the hour that it repeats, and
+    # just after that. The instants are those of Java's LocalDateTime.atZone.
+    in_utc = {"2024-01-01 09:00:00": "01-01 08:00", "2024-03-31 02:30:00": "03-31 01:30",
+              "2024-03-31 03:00:00": "03-31 01:00", "2024-10-27 02:30:00": "10-27 00:30",
+              "2024-10-27 03:00:00": "10-27 02:00"}
+    for number, local in enumerate(in_utc):
+        door.put(hive.add_partition(door.partition("timed", local)).sd.location, rows(number))
     for flags in (["--dry-run"], []):
-        assert "read as UTC" in lake.tarn("table", "adopt", "ns.timed", *flags, with_notes=True)
+        with refused("names no time zone"):
+            lake.tarn("table", "adopt", "ns.timed", *flags)
+        lake.tarn("table", "adopt", "ns.timed", "--time-zone", "Europe/Berlin", *flags)
+    assert [f"{each:%m-%d %H:%M}" for each in
+            lake.as_iceberg("timed").sort_by("id")["hour"].to_pylist()] == [*in_utc.values()]
 
 
 def test_the_entry_of_a_hudi_table():

@@ -19,8 +19,8 @@ from timeline import Table
 from waiting import until
 
 
-def registered(lake, name, table):
-    lake.tarn("table", "register", f"ns.{name}", files.url(f"{table.folder}/.hoodie"))
+def registered(lake, name, table, *flags):
+    lake.tarn("table", "register", f"ns.{name}", files.url(f"{table.folder}/.hoodie"), *flags)
 
 
 def until_rows(lake, name, wanted):
@@ -108,15 +108,35 @@ def test_what_is_refused():
     registered(lake, "refused", table)
     until_rows(lake, "refused", [2, 3])
     table.commit(d=pa.table({"id": ["4"]}))
-    until_parked(lake, "has a type")
-    until_rows(lake, "refused", [2, 3])
+    lake.until_behind("refused", "has a type")
     table.commit(d=rows(4))
+    lake.until_caught_up("refused")
     until_rows(lake, "refused", [2, 3, 4])
 
 
-def until_parked(lake, words):
-    until(lambda: words in json.dumps(lake.admin.call("GET", "/management/v1/tasks")),
-          "the task is parked")
+def test_base_files_alone_are_a_choice():
+    (lake, _), choice = door.shared(), "hudi-timeline.base-files-only"
+    table = Table(f"{lake.root}/hudi/merged", 9)
+    table.commit(a=rows(1))
+    registered(lake, "merged", table)
+    table.commit(logs=["a"])
+    lake.until_behind("merged", choice)
+    with refused("has the log"):
+        door.catalog(lake.hive_port).load_table("ns.merged")
+    lake.set("merged", {choice: "true"})
+    lake.until_caught_up("merged")
+    table.commit(logs=["a"], b=rows(2))
+    until_rows(lake, "merged", [1, 2])
+    with refused("has the log"):
+        lake.tarn("table", "adopt", "ns.merged")
+    registered(lake, "merged", table, "--overwrite", "-p", f"{choice}=true")
+    assert ids(door.catalog(lake.hive_port).load_table("ns.merged").scan().to_arrow()) == [1, 2]
+    lake.set("merged", {choice: "false"})
+    assert not lake.load("merged").ok
+    lake.until_behind("merged", "has the log")
+    table.commit(a=rows(3), operation="COMPACT")
+    lake.until_caught_up("merged")
+    until_rows(lake, "merged", [2, 3])
 
 
 def test_the_schema_is_that_of_the_last_write():
@@ -162,8 +182,8 @@ def test_mislabelled_times():
     table.commit(b=timed(2, 1704067200 * 10**3), types=times_in("millis"))
     with refused("has milliseconds"):
         lake.tarn("table", "adopt", "ns.mislabelled", "--dry-run")
-    until_parked(lake, "has milliseconds")
-    assert ids(lake.as_iceberg("mislabelled")) == [1]
+    lake.until_behind("mislabelled", "has milliseconds")
+    lake.catalog.drop_table("ns.mislabelled")
 
 
 def test_an_unknown_logical_type():

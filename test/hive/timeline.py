@@ -45,12 +45,16 @@ class Table:
         files.write(f"{self.folder}/.hoodie/hoodie.properties", "".join(
             f"{key}={value}\n" for key, value in (self.settings | more).items()).encode())
 
-    def begin(self, replaces=(), operation=None, types=None, **groups):
+    def begin(self, replaces=(), operation=None, types=None, logs=(), **groups):
         """Writes the files of a commit; the function that completes it. `types` has Avro's types
-        for some columns."""
+        for some columns. The groups in `logs` get an empty log file."""
         instant, writes, extra = str(next(CLOCK)), [], {"schema": ""}
         action = "replacecommit" if replaces else "commit"
         files.write(f"{self.timeline}/{instant}.{action}.requested", b"")
+        for name in logs:
+            files.write(f"{self.folder}/{(path := f'p/.{name}-0_{instant}.log.1_0-1-1')}", b"")
+            writes.append({"fileId": f"{name}-0", "path": path, "partitionPath": "p",
+                           "prevCommit": self.groups[name], "fileSizeInBytes": 0})
         for name, rows in groups.items():
             path = f"p/{name}-0_0-{uuid.uuid4().int % 99}-1_{instant}.parquet"
             files.write_parquet(f"{self.folder}/{path}", pa.table({

@@ -180,6 +180,16 @@ static status make_data_file(struct memory_store *store)
     return buf_finish(&bytes, "a data file", NULL);
 }
 
+/* Tests must not depend on the machine's zones, so this store knows none. */
+static status read_zone(struct foreign_store *self, struct str name, struct arena *arena,
+                        struct diag *diag, const struct zone **out)
+{
+    (void)self;
+    (void)arena;
+    (void)out;
+    return FAIL(diag, INVALID, "there is no time zone %.*s", STR_ARG(name));
+}
+
 void memory_store_init(struct memory_store *store, uint64_t seed)
 {
     *store = (struct memory_store){.base = {.reader.read = read_whole,
@@ -191,6 +201,7 @@ void memory_store_init(struct memory_store *store, uint64_t seed)
                                             .keep = keep,
                                             .remove = remove_files,
                                             .each = each,
+                                            .read_zone = read_zone,
                                             .allocator = allocator_heap(),
                                             .now_ms = 1700000000000,
                                             .location = STR(MEMORY_TABLE)}};

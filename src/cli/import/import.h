@@ -142,7 +142,8 @@ struct import_run {
     _Atomic size_t partitions_written;
     size_t parallel;
     bool overwrite;
-    bool force; /* also over changes that were made in tarn */
+    bool force;         /* also over changes that were made in tarn */
+    bool takes_guarded; /* also tables whose filters of rows and columns stay in Glue */
     bool dry_run;
     const char *resume_file; /* NULL: none */
     size_t namespaces_made;
@@ -151,8 +152,6 @@ struct import_run {
 status import_execute(struct import_run *run, struct diag *diag);
 /* import_report.c: prints the outcome of all items; returns the exit code. */
 int import_report(const struct import_run *run, const char *verb);
-/* What a user must know about a table that came from another format; empty: nothing. */
-struct str import_warning(struct arena *arena, const struct json *metadata);
 /* Writes the plan as a list that import reads. */
 status import_write_list(const struct import_plan *plan, const char *file, struct diag *diag);
 
@@ -161,5 +160,8 @@ status import_write_list(const struct import_plan *plan, const char *file, struc
 /* Reads the flags that both verbs take into the plan and the run. */
 status import_read_flags(struct cli *cli, struct import_plan *plan, struct import_run *run,
                          struct diag *diag);
+/* Writes --time-zone and --property as a member of a request that registers a table of another
+ * format. USAGE. */
+status import_write_choices(const struct cli *cli, struct json_writer *w, struct diag *diag);
 /* Opens this catalog: that of --uri. */
 status import_open_own(struct cli *cli, struct diag *diag, struct remote *out);

@@ -6,6 +6,7 @@
 #include "cli/args.h"
 #include "cli/client.h"
 #include "cli/import/import.h"
+#include "table/foreign/choices.h"
 
 enum { PARALLEL_DEFAULT = 8, PARALLEL_MAX = 64 };
 
@@ -36,8 +37,26 @@ status import_read_flags(struct cli *cli, struct import_plan *plan, struct impor
                                .parallel = (size_t)parallel,
                                .overwrite = args_has(cli->args, "overwrite"),
                                .force = args_has(cli->args, "force"),
+                               .takes_guarded = args_has(cli->args, "yes"),
                                .dry_run = cli->dry_run,
                                .resume_file = args_get(cli->args, "resume")};
+    return OK;
+}
+
+status import_write_choices(const struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    const char *pairs[ARGS_MAX];
+    size_t count = args_all(cli->args, "property", pairs);
+    jw_put_object(w, FOREIGN_CHOICES);
+    jw_put_nonempty(w, FOREIGN_TIME_ZONE, str_from(args_get(cli->args, "time-zone")));
+    for (size_t i = 0; i < count; i++) {
+        struct str value = str_from(pairs[i]), name;
+        if (!str_split(&value, '=', &name) || value.size == 0)
+            return FAIL(diag, USAGE, "--property takes KEY=VALUE");
+        jw_key_str(w, name);
+        jw_str(w, value);
+    }
+    jw_end(w);
     return OK;
 }
 

@@ -4,7 +4,6 @@
  */
 #include "base/words.h"
 #include "cli/import/import.h"
-#include "table/hudi/follow.h"
 
 static const char *const outcome_names[IMPORT_OUTCOMES] = {
     [IMPORT_PENDING] = "not-tried",   [IMPORT_REGISTERED] = "registered",
@@ -139,26 +138,4 @@ int import_report(const struct import_run *run, const char *verb)
     for (size_t i = 0; i < run->plan->count; i++)
         all += !stands_apart(run->plan, &run->plan->items[i]);
     return bad == all ? CLI_FAILURE : CLI_PARTIAL;
-}
-
-struct str import_warning(struct arena *arena, const struct json *metadata)
-{
-    const struct json *specs = json_get(metadata, "partition-specs"), *field, *column;
-    const struct json *schemas = json_get(metadata, "schemas");
-    struct json_iter fields = json_iter(json_get(json_at(specs, json_size(specs) - 1), "fields"));
-
-    if (json_get(json_get(metadata, "properties"), HUDI_FOLLOWED) != NULL)
-        return STR(""); /* Its files have the values. */
-    while (json_next(&fields, NULL, &field))
-        for (struct json_iter iter =
-                 json_iter(json_get(json_at(schemas, json_size(schemas) - 1), "fields"));
-             json_next(&iter, NULL, &column);)
-            if (json_equal(json_get(column, "id"), json_get(field, "source-id")) &&
-                str_is(json_text(column, "type"), "timestamptz"))
-                return arena_printf(arena,
-                                    "values of the partition column %.*s that name no time zone "
-                                    "are read as UTC. If Spark wrote them in another zone, "
-                                    "Iceberg's readers show other times than Spark",
-                                    STR_ARG(json_text(column, "name")));
-    return STR("");
 }

@@ -16,6 +16,7 @@
 #include "cli/import/hive.h"
 #include "io/env/thread.h"
 #include "io/env/wake.h"
+#include "state/catalog/followed/behind.h"
 #include "state/catalog/ident.h"
 #include "table/delta/properties.h"
 #include "table/foreign/properties.h"
@@ -115,6 +116,7 @@ static status find_location(struct worker *worker, struct import_item *item, str
         return FAIL(diag, NOT_FOUND, "it is gone from the source since it was listed");
     if (!json_as_str(json_get(reply.json, "metadata-location"), &location) || location.size == 0)
         return FAIL(diag, INVALID, "the source does not say where its metadata file is");
+    TRY(followed_check_current(json_get(json_get(reply.json, "metadata"), "properties"), diag));
     keep_location(worker, item, location);
     return OK;
 }
@@ -136,6 +138,8 @@ static status send_register(struct worker *worker, const struct import_item *ite
     /* A followed table deletes none of its writers' files anyway. */
     if (item->kind == CATALOG_OBJECT_TABLE && !import_is_of_log(item->location))
         jw_put_bool(&w, "x-imported", true);
+    if (import_is_of_log(item->location))
+        TRY(import_write_choices(worker->shared->run->cli, &w, diag));
     jw_end(&w);
     TRY(buf_finish(&body, "a register request", diag));
     struct str path =
@@ -210,8 +214,6 @@ static status import_one(struct worker *worker, struct import_item *item, struct
     TRY(name_parse_object(&worker->arena, item->target, diag, &name));
     if (!run->dry_run)
         TRY(send_register(worker, item, &name, false, diag, &reply));
-    if (reply.http == 200 && import_is_of_log(item->location))
-        *out_reason = import_warning(&worker->arena, json_get(reply.json, "metadata"));
     if (reply.http == 200)
         return OK;
     TRY(compare(worker, item, &name, diag, out, out_reason));

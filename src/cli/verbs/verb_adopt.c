@@ -11,6 +11,7 @@
 #include "cli/task.h"
 #include "cli/verb.h"
 #include "state/catalog/delta/delta.h"
+#include "table/foreign/choices.h"
 #include "table/foreign/properties.h"
 #include "table/hive/adopt.h"
 #include "table/hudi/follow.h"
@@ -53,17 +54,21 @@ static int set_writers(struct client *client, const struct name *name, const cha
     return client->cli->dry_run ? verb_look(client, name, "tables") : commit(client, name, body);
 }
 
-/* Hudi's partition values come from its files, so they need no zone. */
-static void warn(struct cli *cli, const struct json *metadata)
+/* The table takes a new zone by following its log again, so that needs a commit of its own. */
+static int set_zone(struct client *client, const struct name *name, const struct json *properties)
 {
-    struct str warning = import_warning(cli->arena, metadata);
+    struct cli *cli = client->cli;
+    struct str zone = str_from(args_get(cli->args, "time-zone"));
+    struct buf body;
 
-    if (warning.size == 0 ||
-        str_is(json_text(json_get(metadata, "properties"), FOREIGN_ADOPTED), "hudi"))
-        return;
-    fputs("warning: ", cli->err);
-    print_safe(cli->err, warning);
-    fputc('\n', cli->err);
+    if (zone.size == 0 || cli->dry_run || str_eq(zone, foreign_zone_name(properties)))
+        return CLI_OK;
+    buf_init(&body, cli->arena, SIZE_MAX);
+    buf_str(&body, STR("{\"requirements\":[],\"updates\":[{\"action\":\"set-properties\","
+                       "\"updates\":{\"" FOREIGN_TIME_ZONE "\":"));
+    json_write_string(&body, zone);
+    buf_str(&body, STR("}}]}"));
+    return commit(client, name, buf_view(&body));
 }
 
 /* A name that no Hive table has is no failure here. */
@@ -73,20 +78,26 @@ static int replace_hive_table(struct client *client, const struct name *name,
     struct cli *cli = client->cli;
     struct str path = arena_printf(cli->arena, "%.*s/register",
                                    STR_ARG(client_namespace_path(client, name, name->count - 1)));
+    struct diag diag = {.count = 0};
+    struct json_writer w;
     struct reply reply;
     struct buf body;
 
     buf_init(&body, cli->arena, SIZE_MAX);
-    buf_printf(&body, "{\"metadata-location\":\"%s\",\"overwrite\":true,\"name\":",
-               cli->dry_run ? HIVE_DRY_RUN_FILE : HIVE_ADOPTED_FILE);
-    json_write_string(&body, name->levels[name->count - 1]);
-    buf_byte(&body, '}');
+    json_writer_init(&w, &body);
+    jw_object(&w);
+    jw_put_str(&w, "name", name->levels[name->count - 1]);
+    jw_put_cstr(&w, "metadata-location", cli->dry_run ? HIVE_DRY_RUN_FILE : HIVE_ADOPTED_FILE);
+    jw_put_bool(&w, "overwrite", true);
+    status chosen = import_write_choices(cli, &w, &diag);
+    if (!is_ok(chosen))
+        return print_status(cli, chosen, &diag, NULL);
+    jw_end(&w);
     int exit_code = client_call(client, "POST", path, buf_view(&body), &reply);
     if (exit_code != CLI_OK || reply.status_code == 404)
         return exit_code;
     if (reply.status_code != 200)
         return verb_refused(client, "POST", path, &reply, name, NULL);
-    warn(cli, json_get(reply.json, "metadata"));
     *out_is_rehearsed = cli->dry_run;
     return CLI_OK;
 }
@@ -113,7 +124,10 @@ static int adopt(struct client *client, const struct name *name, bool *out_follo
     /* The command may be repeated, and then must not give the table a Delta log. */
     bool is_done =
         json_get(properties, FOREIGN_ADOPTED) != NULL && delta_mode_of(properties) == DELTA_OFF;
-    return *out_follows_hudi || is_done ? CLI_OK : set_writers(client, name, "catalog");
+    if (*out_follows_hudi || is_done)
+        return CLI_OK;
+    exit_code = set_zone(client, name, properties);
+    return exit_code == CLI_OK ? set_writers(client, name, "catalog") : exit_code;
 }
 
 int cli_table_adopt(struct cli *cli)

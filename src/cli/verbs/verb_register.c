@@ -38,6 +38,7 @@ static int send_register(struct client *client, const struct name *name, enum ho
     struct cli *cli = client->cli;
     struct str path = arena_printf(cli->arena, "%.*s/register",
                                    STR_ARG(client_namespace_path(client, name, name->count - 1)));
+    struct diag diag = {.count = 0};
     struct json_writer w;
     struct reply reply;
     struct buf body;
@@ -49,18 +50,15 @@ static int send_register(struct client *client, const struct name *name, enum ho
     jw_put_bool(&w, "overwrite", how != AS_GIVEN || args_has(cli->args, "overwrite"));
     if (how == BEFORE_REWRITE)
         jw_put_bool(&w, "will-rewrite", true);
+    status chosen = import_write_choices(cli, &w, &diag);
+    if (!is_ok(chosen))
+        return print_status(cli, chosen, &diag, NULL);
     jw_end(&w);
     struct long_request *progress = long_request_begin(cli, &client->remote, name);
     int exit_code = client_call(client, "POST", path, buf_view(&body), &reply);
     long_request_end(progress);
     if (exit_code != CLI_OK)
         return exit_code;
-    struct str warning = import_warning(cli->arena, json_get(reply.json, "metadata"));
-    if (warning.size > 0 && import_is_of_log(str_from(cli->args->words[1]))) {
-        fputs("warning: ", cli->err);
-        print_safe(cli->err, warning);
-        fputc('\n', cli->err);
-    }
     if (reply.status_code / 100 == 2)
         return CLI_OK;
     struct str why = json_text(json_get(reply.json, "error"), "message");
@@ -173,6 +171,11 @@ int cli_table_register(struct cli *cli)
 {
     struct client client;
     struct name name;
+    if ((args_has(cli->args, "time-zone") || args_has(cli->args, "property")) &&
+        !import_is_of_log(str_from(cli->args->words[1])))
+        return print_problem(cli, CLI_USAGE,
+                             "--time-zone and --property are only for Delta and Hudi tables", NULL,
+                             NULL);
     int exit_code = verb_begin(cli, true, &name, &client);
     if (exit_code != CLI_OK)
         return exit_code;

@@ -4,6 +4,7 @@
  */
 #include "io/catalog/foreign_files.h"
 
+#include "io/env/zone_file.h"
 #include "io/net/parallel.h"
 #include "io/object_store/profile.h"
 #include "table/foreign/keys.h"
@@ -238,6 +239,13 @@ static status each(struct foreign_store *self, size_t count, foreign_each *one, 
 
 /* --- all --- */
 
+static status read_zone(struct foreign_store *base, struct str name, struct arena *arena,
+                        struct diag *diag, const struct zone **out)
+{
+    return zone_file_read(CONTAINER_OF(base, struct foreign_files, base)->env, name, arena, diag,
+                          out);
+}
+
 void foreign_files_open(struct foreign_files *self, struct env *env, struct str location)
 {
     while (str_ends(location, STR("/")))
@@ -252,9 +260,11 @@ void foreign_files_open(struct foreign_files *self, struct env *env, struct str 
                                         .keep = keep,
                                         .remove = remove_files,
                                         .each = each,
+                                        .read_zone = read_zone,
                                         .allocator = allocator_heap(),
                                         .now_ms = (int64_t)(env->ops->wall_ns(env) / 1000000),
                                         .location = location};
+    self->env = env;
     env->ops->random(env, &self->base.prng, sizeof(self->base.prng));
     pthread_mutex_init(&self->lock, NULL);
     arena_init(&self->arena, allocator_heap(), FOREIGN_ARENA_BYTES_MAX);

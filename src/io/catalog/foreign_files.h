@@ -13,6 +13,7 @@
 struct foreign_files {
     struct foreign_store base;
     struct object_store *store;
+    struct env *env;
     /* The store's name for a location, or why the file must not be used. Any thread. */
     status (*find)(struct foreign_files *self, struct str location, struct arena *arena,
                    struct diag *diag, struct str *out);

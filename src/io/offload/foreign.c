@@ -110,6 +110,7 @@ out:
 static status import(struct job *job)
 {
     struct lake_reader *reader = &job->store->reader;
+    job->store->choices = job->plan.choices;
     job->store->will_rewrite = job->plan.will_rewrite;
     TRY(job->format->import(job->store, job->format == &hive_format ? &job->plan.hive : NULL,
                             job->work->arena, job->work->diag, &job->result.metadata_location));

@@ -15,7 +15,8 @@ struct foreign_plan {
     struct str log_folder;        /* of the format; empty for a Hive table */
     struct hive_adoption hive;    /* to import */
     struct str metadata;          /* to follow, or to switch */
-    bool will_rewrite;            /* see struct foreign_store */
+    const struct json *choices;   /* see struct foreign_store */
+    bool will_rewrite;            /* the same */
     bool is_dry_run;              /* the same */
     bool adopts;                  /* after following */
     struct delta_request request; /* to switch; without `table` */

@@ -75,6 +75,7 @@ void foreign_code_plan(struct codec *codec, struct foreign_plan *plan)
         codec_text(codec, &partition->location);
     }
     codec_text(codec, &plan->metadata);
+    codec_json(codec, &plan->choices);
     CODEC_NUMBER(codec, plan->adopts);
     CODEC_NUMBER(codec, plan->will_rewrite);
     CODEC_NUMBER(codec, plan->is_dry_run);

@@ -9,7 +9,6 @@
 
 #define DELTA_ENABLED "delta-log.enabled"
 #define DELTA_WRITERS "delta-log.writers"
-#define DELTA_TIMES_IN_UTC "delta-log.times-in-utc"
 #define DELTA_FOLLOWED "delta-log.state" /* of a followed table: its delta_state */
 
 /* Who writes the table as Delta. The numbers are on disk. */

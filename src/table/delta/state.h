@@ -27,7 +27,7 @@ struct delta_state {
     /* Columns that Iceberg has dropped, and that old files may still have: an array of names. */
     const struct json *former;
     bool checks_footers; /* some files may have columns under other names than the table */
-    bool must_rebuild;   /* VACUUM may delete the files of the Iceberg snapshot */
+    bool must_rebuild;   /* VACUUM may delete the Iceberg snapshot, or it has another zone */
 };
 /* The JSON is on disk. CORRUPT. */
 status delta_state_parse(const struct json *json, struct arena *arena, struct diag *diag,

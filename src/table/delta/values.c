@@ -7,7 +7,7 @@
  */
 #include "table/delta/values.h"
 
-#include "table/delta/properties.h"
+#include "table/foreign/choices.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -58,9 +58,16 @@ struct spelling {
     bool is_ambiguous;
 };
 
-void delta_value_texts_init(struct delta_value_texts *texts, struct arena *arena, bool is_utc)
+status delta_value_texts_init(struct delta_value_texts *texts, struct foreign_store *store,
+                              const struct json *properties, struct arena *arena, struct diag *diag)
 {
-    *texts = (struct delta_value_texts){{arena->allocator, sizeof(struct spelling)}, arena, is_utc};
+    *texts = (struct delta_value_texts){{arena->allocator, sizeof(struct spelling)},
+                                        arena,
+                                        .is_utc = str_is(foreign_zone_name(properties), "UTC")};
+    TRY(foreign_zone_read(store, properties, arena, diag, &texts->zone));
+    if (texts->zone == NULL) /* Releases up to 0.5.0 took such times as UTC without asking. */
+        texts->zone = zone_fixed(0, arena);
+    return texts->zone != NULL ? OK : NO_MEMORY(diag);
 }
 
 static struct hash128 id_of(const struct foreign_column *column, const struct lake_value *value)
@@ -83,7 +90,7 @@ status delta_value_texts_note(struct delta_value_texts *texts,
 {
     struct avro_datum *all = NULL;
     TRY(ALLOCATE(scratch, all, columns->partition_count + 1, diag));
-    status read = foreign_partition_read(columns, values, scratch, NULL, all);
+    status read = foreign_partition_read(columns, values, texts->zone, scratch, NULL, all);
     if (!is_ok(read)) /* The commit may replace the table with one of other types. */
         return read.code == STATUS_NOMEM ? NO_MEMORY(diag) : OK;
     for (size_t i = 0; i < columns->partition_count; i++) {
@@ -129,8 +136,8 @@ status delta_partition_write(const struct delta_value_texts *texts,
         if (known != NULL && known->is_ambiguous)
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         "the commit merges files whose partition %.*s has the time %.*s with and "
-                        "without a zone. If all Delta clients use UTC, set " DELTA_TIMES_IN_UTC
-                        "=true",
+                        "without a zone, which some Delta readers take for different times. "
+                        "tarn merges them only with " FOREIGN_TIME_ZONE "=UTC",
                         STR_ARG(str_cut(column->name, 100)), STR_ARG(str_cut(known->text, 40)));
         if (known != NULL) {
             json_write_string(out, known->text);

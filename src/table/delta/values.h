@@ -11,9 +11,13 @@
 struct delta_value_texts {
     struct id_set known; /* The owner frees it. */
     struct arena *arena;
-    bool is_utc; /* All readers have that zone. */
+    const struct zone *zone; /* in which the Iceberg table has taken such times */
+    bool is_utc;             /* All readers have that zone. */
 };
-void delta_value_texts_init(struct delta_value_texts *texts, struct arena *arena, bool is_utc);
+/* `properties` are those of the table. INVALID: they name an unknown zone. */
+status delta_value_texts_init(struct delta_value_texts *texts, struct foreign_store *store,
+                              const struct json *properties, struct arena *arena,
+                              struct diag *diag);
 status delta_value_texts_note(struct delta_value_texts *texts,
                               const struct foreign_columns *columns, const struct json *values,
                               struct arena *scratch, struct diag *diag);

@@ -96,6 +96,8 @@ void foreign_write_iceberg_schema(const struct foreign_columns *columns, const s
 /* --- partition_values.c --- */
 
 /* Reads an object of texts into one datum for each partition column, without their ids. Texts are
- * copied into the arena. A time without a zone is in UTC. ILLEGAL_ARGUMENT, NOMEM. */
+ * copied into the arena. An instant that names no zone is in `zone`, and is refused if that is
+ * NULL. ILLEGAL_ARGUMENT, NOMEM. */
 status foreign_partition_read(const struct foreign_columns *columns, const struct json *values,
-                              struct arena *arena, struct diag *diag, struct avro_datum *out);
+                              const struct zone *zone, struct arena *arena, struct diag *diag,
+                              struct avro_datum *out);

@@ -73,6 +73,7 @@ static status write_properties(const struct foreign_draft *draft, const struct b
     foreign_write_property(out, STR("write.metadata.path"),
                            table_property(&draft->table, "write.metadata.path"));
     foreign_write_property(out, STR(NAME_MAPPING_PROPERTY), buf_view(&mapping));
+    foreign_choices_write(draft->table.properties, out);
     buf_str(out, buf_view(own));
     buf_byte(out, '}');
     return buf_finish(&mapping, "a name mapping", draft->diag);

@@ -291,6 +291,8 @@ status foreign_draft_open(struct foreign_draft *draft, const struct table *table
     begin(draft);
     draft->table = *table;
     draft->spec = table->spec;
+    TRY(foreign_zone_read(draft->store, table->properties, draft->arena, draft->diag,
+                          &draft->zone));
     return foreign_mapping_of(table, draft->arena, draft->diag, &draft->mapping);
 }
 
@@ -314,7 +316,10 @@ status foreign_draft_create(struct foreign_draft *draft, struct str uuid, int32_
                                   .last_partition_id = PARTITION_LAST_ID_UNPARTITIONED};
     buf_str(&text, STR("{\"write.metadata.path\":"));
     json_write_string(&text, folder);
+    foreign_choices_write(draft->store->choices, &text);
     buf_byte(&text, '}');
     foreign_update_property("write.metadata.path", folder, &draft->own_updates);
-    return json_parse_buf(&text, draft->diag, &draft->table.properties);
+    TRY(json_parse_buf(&text, draft->diag, &draft->table.properties));
+    return foreign_zone_read(draft->store, draft->table.properties, draft->arena, draft->diag,
+                             &draft->zone);
 }

@@ -7,6 +7,7 @@
  * A list of updates is a buffer in which a comma stands before each update. After a failure, a
  * draft must be opened or created again.
  */
+#include "table/foreign/choices.h"
 #include "table/foreign/keys.h"
 #include "table/foreign/mapping.h"
 #include "table/foreign/properties.h"
@@ -28,6 +29,7 @@ struct foreign_draft {
     struct table table; /* it has no `snapshots`, only the current one */
     struct foreign_columns columns;
     const struct json *mapping;
+    const struct zone *zone; /* of partition values; NULL: none was chosen */
     struct metrics_plan plan;
     const struct spec *spec; /* of the files that the format's writers add */
 

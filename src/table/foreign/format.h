@@ -20,9 +20,10 @@ enum format_care {
 struct format_look {
     struct str state; /* the value of the table's `state_property` */
     enum format_care care;
+    bool has_failed; /* The last try to follow the log has failed. */
     /* The results. */
     bool is_behind;
-    uint64_t mark; /* changes with each commit, if the format has `is_mended_by_commits` */
+    uint64_t mark; /* with `has_failed`: changes with the log, since that may end the failure */
 };
 
 struct format_step {
@@ -43,7 +44,6 @@ struct format_ops {
     /* Only a format with a log has the other members. */
     const char *log_folder;     /* by which a table is detected, such as "_delta_log" */
     const char *state_property; /* says how far an Iceberg table has followed the log */
-    bool is_mended_by_commits;  /* a new commit often ends a failure of `follow` */
     status (*is_behind)(struct foreign_store *store, struct format_look *look, struct arena *arena,
                         struct diag *diag);
     /* Brings the table one commit ahead, or to the newest commit if those between are lost. */

@@ -1,5 +1,5 @@
 foreign_lib = static_library('foreign',
-  'column_ids.c', 'by_name.c',
+  'column_ids.c', 'by_name.c', 'choices.c',
   'calendar.c', 'columns.c', 'documents.c', 'draft.c', 'entries.c', 'footers.c', 'keys.c',
   'locate.c', 'new_files.c', 'old_files.c', 'partition_values.c', 'snapshot.c', 'store.c',
   'mapping.c', 'partition_bounds.c', 'parts.c',

@@ -162,7 +162,8 @@ static status describe(struct foreign_snapshot *snapshot, struct str key, int64_
         .partition_count = draft->spec->field_count};
     if (file->path.data == NULL || file->partition == NULL)
         return NO_MEMORY(draft->diag);
-    TRY(foreign_partition_read(&draft->columns, values, &one->arena, draft->diag, file->partition));
+    TRY(foreign_partition_read(&draft->columns, values, draft->zone, &one->arena, draft->diag,
+                               file->partition));
     for (size_t i = 0; i < file->partition_count; i++)
         file->partition[i].id = draft->spec->fields[i].field_id;
     return OK;

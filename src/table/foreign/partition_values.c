@@ -2,11 +2,12 @@
 /*
  * partition_values.c - parses partition values, which Delta and Hive keep as text.
  */
+#include "table/foreign/choices.h"
 #include "table/foreign/columns.h"
 
 #include <stdlib.h>
 
-enum { MICROS = 1000000, NUMBER_BYTES_MAX = 400, BLANKS_MAX = 4096 };
+enum { MICROS = 1000000, NUMBER_BYTES_MAX = 400, BLANKS_MAX = 4096, DAY_S = 86400 };
 
 /* Java writes small decimals with an exponent, as "1E-7". */
 static bool parse_decimal(struct str text, struct lake_type type, lake_i128 *out)
@@ -78,6 +79,41 @@ static bool parse_value(struct lake_type type, struct str text, unsigned char by
     return true;
 }
 
+/* Where clocks were changed, a time may have occurred twice or never. As in Java, and so in Spark,
+ * it then has the offset from before the change. */
+static int32_t offset_of(const struct zone *zone, int64_t local_s)
+{
+    struct zone_span span = zone_at(zone, local_s - DAY_S);
+    while (local_s - span.offset_s >= span.until_s) {
+        struct zone_span next = zone_at(zone, span.until_s);
+        if (local_s - next.offset_s < span.until_s)
+            break;
+        span = next;
+    }
+    return span.offset_s;
+}
+
+static status apply_zone(const struct foreign_column *column, struct str text,
+                         const struct zone *zone, struct diag *diag, struct avro_datum *datum)
+{
+    int64_t local = 0;
+    if (column->type.kind != SCHEMA_TIMESTAMPTZ ||
+        !lake_timestamp_parse(text, MICROS, false, &local))
+        return OK;
+    if (zone == NULL)
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the value \"%.*s\" of the partition column %.*s names no time zone. Name the "
+                    "zone of the table's writers, such as UTC or Europe/Berlin: with --time-zone "
+                    "when you adopt, register or import the table, and later with its "
+                    "property " FOREIGN_TIME_ZONE,
+                    STR_ARG(str_cut(text, 40)), STR_ARG(str_cut(column->name, 60)));
+    int64_t offset = (int64_t)offset_of(zone, i64_floor_div(local, MICROS)) * MICROS;
+    if (__builtin_sub_overflow(local, offset, &datum->i64))
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the partition value \"%.*s\" is out of range",
+                    STR_ARG(str_cut(text, 40)));
+    return OK;
+}
+
 static const struct json *value_of(const struct json *values, struct str name)
 {
     const struct json *value = json_get_str(values, name), *other;
@@ -89,7 +125,8 @@ static const struct json *value_of(const struct json *values, struct str name)
 }
 
 status foreign_partition_read(const struct foreign_columns *columns, const struct json *values,
-                              struct arena *arena, struct diag *diag, struct avro_datum *out)
+                              const struct zone *zone, struct arena *arena, struct diag *diag,
+                              struct avro_datum *out)
 {
     for (size_t i = 0; i < columns->partition_count; i++) {
         const struct foreign_column *column = columns->partitions[i];
@@ -117,6 +154,7 @@ status foreign_partition_read(const struct foreign_columns *columns, const struc
             return FAIL(diag, ILLEGAL_ARGUMENT,
                         "the partition value \"%.*s\" does not fit the column %.*s",
                         STR_ARG(str_cut(text, 100)), STR_ARG(str_cut(column->name, 100)));
+        TRY(apply_zone(column, text, zone, diag, &out[i]));
     }
     return OK;
 }

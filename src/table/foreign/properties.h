@@ -7,6 +7,9 @@
 
 /* The format from which a table was adopted: "hive" or "hudi". */
 #define FOREIGN_ADOPTED "adopted-from"
+/* Why a followed table lacks commits of its writers. While it has this property, its rows are not
+ * served (state/catalog/followed/behind.h). */
+#define FOREIGN_BEHIND "behind-its-writers"
 /* tarn sets it together with gc.enabled=false when it begins to follow a Delta or Hudi table.
  * Without it, that value is a user's choice (state/catalog/table/table_protection.c). */
 #define GC_UNTIL_ADOPTED "gc.disabled-until-adopted"

@@ -7,6 +7,7 @@
  * functions that `each` runs.
  */
 #include "base/hash.h"
+#include "base/zone.h"
 #include "table/iceberg/snapshot_write.h"
 #include "table/parquet/cells.h"
 
@@ -51,6 +52,9 @@ struct foreign_store {
     /* Calls `each` for all indexes, maybe side by side, until one fails. */
     status (*each)(struct foreign_store *self, size_t count, foreign_each *each, void *context,
                    struct diag *diag);
+    /* INVALID: there is no time zone of this name. */
+    status (*read_zone)(struct foreign_store *self, struct str name, struct arena *arena,
+                        struct diag *diag, const struct zone **out);
     /* Hears that so many more files are done, and may end the work. May be NULL. */
     status (*progress)(struct foreign_store *self, uint64_t files, struct diag *diag);
     /* A cache that outlives this work, and may forget anything. Both functions may be NULL.
@@ -60,6 +64,7 @@ struct foreign_store {
     bool (*cache_test)(struct foreign_store *self, struct hash128 key, foreign_test *test,
                        const void *context, bool *out_result);
     struct foreign_helpers *helpers; /* for an import (parts.h); may be NULL */
+    const struct json *choices;      /* for an import (choices.h); may be NULL */
     bool will_rewrite; /* An import also takes files that only a compaction can read. */
     bool is_dry_run;   /* Its new files will be removed, and no writer may be shut out. */
     struct allocator *allocator;

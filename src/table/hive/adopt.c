@@ -395,11 +395,12 @@ static status check_no_log(struct foreign_draft *draft, const char *log, const c
 /* Those that people have set. */
 static void write_properties(struct hive_value table, struct buf *out)
 {
-    static const char *const others[] = {"spark.",        "EXTERNAL",       "external.",
-                                         "presto_",       "trino_",         "delta",
-                                         "hudi",          "write.",         "schema.",
-                                         "gc.",           "last_modified_", "bucketing_version",
-                                         "transactional", BY_POSITION,      FOREIGN_ADOPTED};
+    static const char *const others[] = {
+        "spark.",        "EXTERNAL",  "external.",      "presto_",
+        "trino_",        "delta",     "hudi",           "write.",
+        "schema.",       "gc.",       "last_modified_", "bucketing_version",
+        "transactional", BY_POSITION, FOREIGN_ADOPTED,  FOREIGN_TIME_ZONE,
+        FOREIGN_BEHIND};
     struct hive_value value;
 
     foreign_write_property(out, STR(FOREIGN_ADOPTED), STR("hive"));

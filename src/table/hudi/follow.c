@@ -7,10 +7,14 @@
  *
  * F1  Whenever a commit cannot be taken by itself, all file groups are read instead. So rollbacks,
  *     restores, archived commits and a table that was made anew need no rule of their own.
- * F2  An adoption cannot be mended by a later commit, so it always reads all file groups.
+ * F2  An adoption cannot be mended by a later commit, so it always reads all file groups. It
+ *     never ignores a log, whose changes would be lost for good.
+ * F3  A table that was behind may have ignored logs under an earlier choice, so all its file groups
+ *     are read before it is served again.
  */
 #include "table/hudi/follow.h"
 
+#include "base/property.h"
 #include "table/foreign/old_files.h"
 #include "table/foreign/snapshot.h"
 #include "table/hudi/groups.h"
@@ -31,7 +35,7 @@ struct follower {
         is_lost; /* the table has what the timeline has taken back, or lacks what it has archived */
 };
 
-static status read_timeline(struct follower *self, bool adopts)
+static status read_timeline(struct follower *self, bool adopts, const struct json *properties)
 {
     struct foreign_draft *draft = &self->draft;
 
@@ -39,6 +43,8 @@ static status read_timeline(struct follower *self, bool adopts)
     TRY(hudi_timeline_read(draft->store, draft->arena, draft->diag, &self->timeline));
     if (adopts)
         TRY(hudi_fence(draft->store, draft->arena, draft->diag, &self->timeline));
+    self->timeline.ignores_logs =
+        !adopts && property_flag(properties, FOREIGN_BASE_FILES_ONLY, false);
     return ALLOCATE(draft->arena, self->has, self->timeline.commit_count + 1, draft->diag);
 }
 
@@ -95,7 +101,7 @@ static status is_behind(struct foreign_store *store, struct format_look *look, s
 {
     struct follower self = {{store, arena, diag}};
 
-    TRY(read_timeline(&self, false));
+    TRY(read_timeline(&self, false, NULL));
     compare(&self, look->state);
     look->is_behind = self.is_lost || self.next != NULL;
     look->mark = 0;
@@ -186,7 +192,7 @@ struct commit {
     struct hudi_visitor visitor;
     struct foreign_changes changes; /* of struct group_change, by group */
     struct str instant;
-    bool adds, is_overtaken;
+    bool ignores_logs, adds, is_overtaken;
     struct foreign_snapshot snapshot;
 };
 
@@ -208,7 +214,7 @@ static status note_written(struct hudi_visitor *visitor, const struct hudi_file 
     struct group_change *group;
 
     if (file->is_log)
-        return hudi_refuse_log(file->key, visitor->diag);
+        return commit->ignores_logs ? OK : hudi_refuse_log(file->key, visitor->diag);
     TRY(change_of(commit, file->group, &group));
     if (group->key.size > 0 && !str_eq(group->key, file->key))
         return FAIL(visitor->diag, UNPROCESSABLE, "the commit gives a group two base files");
@@ -288,7 +294,8 @@ static status take_next(struct follower *self)
     struct commit commit = {
         {note_written, note_replaced, draft->diag},
         {.paths = {draft->store->allocator, sizeof(struct group_change)}, .find = find_change},
-        self->next->begin};
+        self->next->begin,
+        self->timeline.ignores_logs};
     const struct json *json;
     status result = OK;
 
@@ -342,8 +349,9 @@ static status advance(struct foreign_store *store, const struct table *table, bo
     struct str state = table_property(table, HUDI_FOLLOWED);
     struct buf result;
 
-    TRY(read_timeline(&self, adopts));
+    TRY(read_timeline(&self, adopts, table->properties));
     compare(&self, state);
+    self.is_lost |= table_property(table, FOREIGN_BEHIND).size > 0; /* F3 */
     TRY(catch_up(&self, table, adopts));
     TRY(write_state(&self, &state));
     buf_init(&result, arena, STATE_BYTES_MAX);
@@ -371,7 +379,7 @@ status hudi_import(struct foreign_store *store, bool adopts, struct arena *arena
     struct buf properties;
     struct str state;
 
-    TRY(read_timeline(&self, adopts));
+    TRY(read_timeline(&self, adopts, store->choices));
     if (!adopts && self.timeline.fence.size > 0)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "it was adopted as an Iceberg table, which may have newer rows. Register that "
@@ -410,12 +418,10 @@ static status adopt(struct foreign_store *store, const struct table *table, stru
     return advance(store, table, true, arena, diag, out);
 }
 
-/* The usual failure is a log file, and Hudi's next compaction ends it. */
 const struct format_ops hudi_format = {.refusal = "Cannot show the Hudi table as Iceberg",
                                        .import = import,
                                        .log_folder = HUDI_FOLDER,
                                        .state_property = HUDI_FOLLOWED,
-                                       .is_mended_by_commits = true,
                                        .is_behind = is_behind,
                                        .follow = follow,
                                        .adopt = adopt};

@@ -14,6 +14,7 @@
  */
 #include "table/hudi/groups.h"
 
+#include "table/foreign/choices.h"
 #include "table/foreign/keys.h"
 #include "table/hudi/archive.h"
 
@@ -48,8 +49,9 @@ status hudi_refuse_log(struct str key, struct diag *diag)
 {
     return FAIL(diag, ILLEGAL_ARGUMENT,
                 "a file group has the log %.*s, and its base file alone has wrong rows. Run "
-                "Hudi's compaction first",
-                STR_ARG(str_cut(key, 250)));
+                "Hudi's compaction. Or, to follow the table without the changes in its logs, give "
+                "it the property " FOREIGN_BASE_FILES_ONLY "=true",
+                STR_ARG(str_cut(key, 150)));
 }
 
 /* --- one commit --- */
@@ -220,7 +222,7 @@ static status take_file(void *context, const struct foreign_entry *entry, struct
     if (str_starts(name, STR(".hoodie_partition_metadata")))
         return id_set_add(&reading->partitions, hash128(file.folder, 0), diag, NULL, NULL);
     if (is_hudis && file.is_log)
-        return note_log(reading, &file, diag);
+        return reading->timeline->ignores_logs ? OK : note_log(reading, &file, diag);
     /* Retried tasks leave stray files, so the listing counts only for archived commits (G1). */
     if (!is_hudis || !hudi_is_archived(reading->timeline, file.instant))
         return OK;

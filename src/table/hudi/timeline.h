@@ -27,6 +27,7 @@ struct hudi_timeline {
     struct str *pending; /* the same that are not completed, and restores; ordered */
     size_t pending_count;
     struct str archived_before; /* empty: nothing can be archived */
+    bool ignores_logs;          /* set by the caller: the user has chosen to see only base files */
     struct str fence;           /* the file that hudi_fence has written; may be empty */
 };
 

@@ -15,6 +15,7 @@
 #include "base/property.h"
 #include "base/words.h"
 #include "state/access/copying.h"
+#include "state/catalog/followed/behind.h"
 #include "worker/copy/copy_internal.h"
 
 #include <inttypes.h>
@@ -88,6 +89,7 @@ static status load_source(struct job *job, struct diag *diag)
     arena_reset(&job->source_arena);
     TRY(remote_table_named(job->task->input, diag, &source->table));
     TRY(copy_load_source(job->task->remote, &job->source_arena, diag, source));
+    TRY(followed_check_current(source->table.metadata->properties, diag));
     return uuid.size == 0 || str_eq(uuid, source->uuid)
                ? OK
                : FAIL(diag, ILLEGAL_ARGUMENT, "the source was replaced while it was copied");

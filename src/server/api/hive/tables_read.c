@@ -5,6 +5,7 @@
 #include "server/api/hive/hive_call.h"
 #include "server/api/published.h"
 #include "server/background/meter/loads.h"
+#include "state/catalog/followed/behind.h"
 #include "table/hive/avro_columns.h"
 #include "table/hive/types.h"
 
@@ -76,6 +77,17 @@ bool hive__is_own_parameter(struct str name)
            str_is(name, "delta-log.state");
 }
 
+/* Delta's writers must still find a table that is behind, since their next commit may mend it. So
+ * the reason takes the place of its type: Iceberg's clients refuse the table, and quote that. */
+static void put_type(struct buf *out, struct hive_items *map, const struct json *properties)
+{
+    struct diag why = {.count = 0};
+    status current = followed_check_current(properties, &why);
+
+    hive_map_put(out, map, STR("table_type"),
+                 is_ok(current) ? STR("ICEBERG") : str_from(diag_message(&why, current.code)));
+}
+
 static void put_parameters(struct buf *out, const struct catalog_hive_summary *summary,
                            bool is_view)
 {
@@ -86,7 +98,10 @@ static void put_parameters(struct buf *out, const struct catalog_hive_summary *s
     for (struct json_iter iter = json_iter(summary->properties); json_next(&iter, &name, &value);)
         if (!hive__is_own_parameter(name) && json_as_str(value, &text))
             hive_map_put(out, &map, name, text);
-    hive_map_put(out, &map, STR("table_type"), is_view ? STR("ICEBERG-VIEW") : STR("ICEBERG"));
+    if (is_view)
+        hive_map_put(out, &map, STR("table_type"), STR("ICEBERG-VIEW"));
+    else
+        put_type(out, &map, summary->properties);
     hive_map_put(out, &map, STR(HIVE_METADATA_LOCATION), summary->metadata_location);
     hive_map_put(out, &map, STR("EXTERNAL"), STR("TRUE"));
     if (summary->has_delta_log)

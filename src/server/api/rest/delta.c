@@ -5,6 +5,7 @@
  */
 #include "server/api/rest/call.h"
 #include "server/background/foreign/run.h"
+#include "table/foreign/choices.h"
 
 enum { TRIES_MAX = 30, PATIENCE_S = 60 };
 
@@ -189,6 +190,8 @@ static status name_metadata(struct work *work)
         plan.hive = *work->import->entry;
     else
         plan.log_folder = str_from(work->import->format->log_folder);
+    plan.choices = json_get(call->request.body, FOREIGN_CHOICES);
+    TRY(foreign_choices_check(plan.choices, &work->diag));
     plan.will_rewrite = json_bool_or(call->request.body, "will-rewrite", false);
     plan.is_dry_run = work->import->is_dry_run;
     work->table = call->request.ident;

@@ -2,7 +2,8 @@
 /*
  * tasks.c - the tasks of Delta logs and Hudi timelines, in the queue "catalog".
  *
- * Following brings a table one version ahead, and repeats until the log has no newer version. The
+ * Following brings a table one version ahead, and repeats until the log has no newer version. A
+ * follower that gives up marks the table as behind (state/catalog/followed/behind.h). The
  * adoption of a Hudi table also shuts out Hudi's writers. Tidying writes a checkpoint, and deletes
  * the files that are beyond the log's retention.
  */
@@ -13,6 +14,8 @@
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/owner.h"
+#include "state/kv/cluster_version.h"
+#include "table/foreign/draft.h"
 
 #include <inttypes.h>
 
@@ -90,7 +93,7 @@ static status step_act(struct catalog_work *work, struct diag *diag)
     return work->foreign->metadata.size == 0 ? OK : run(work->foreign, JOBS_KIND_FOLLOW, diag);
 }
 
-static status commit(struct catalog_work *work, struct catalog_context *context)
+static status commit(struct catalog_work *work, struct catalog_context *context, struct str body)
 {
     struct catalog_delta delta = {.is_follower = true};
     struct catalog_request request = {.op = CATALOG_TABLE_COMMIT,
@@ -104,23 +107,78 @@ static status commit(struct catalog_work *work, struct catalog_context *context)
     TRY(catalog_delta_get(context, work->place.warehouse.id, work->place.table.object_id, &now));
     if (now.mode != work->foreign->log.mode ||
         now.state.version != work->foreign->log.state.version ||
+        now.choices != work->foreign->log.choices ||
         !str_eq(now.followed_state, work->foreign->log.followed_state))
         return FAIL(context->diag, COMMIT_FAILED, "the table has changed meanwhile");
-    TRY(json_parse_document(context->arena, work->foreign->made.step.body, context->diag,
-                            &request.body));
+    TRY(json_parse_document(context->arena, body, context->diag, &request.body));
     context->is_maintenance = true;
     status result = catalog_mutate(context, &request, &response);
     context->delta = NULL;
     return result;
 }
 
+/* Adds the removal of the table's mark to a commit, which may be empty. */
+static status write_caught_up(struct catalog_context *context, struct str *body)
+{
+    static const char *const replaced[] = {"updates", NULL};
+    const struct json *json = NULL, *update;
+    struct json_writer w;
+    struct buf text;
+
+    TRY(json_parse_document(context->arena, body->size > 0 ? *body : STR("{}"), context->diag,
+                            &json));
+    buf_init(&text, context->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    (void)jw_members(&w, json, replaced);
+    jw_put_array(&w, "updates");
+    for (struct json_iter iter = json_iter(json_get(json, "updates"));
+         json_next(&iter, NULL, &update);)
+        jw_value(&w, update);
+    jw_object(&w);
+    jw_put_cstr(&w, "action", "remove-properties");
+    jw_put_array(&w, "removals");
+    jw_str(&w, STR(FOREIGN_BEHIND));
+    for (int open = 4; open > 0; open--)
+        jw_end(&w);
+    *body = buf_view(&text);
+    return buf_finish(&text, "a commit", context->diag);
+}
+
+static status give_up(struct catalog_work *work, struct catalog_context *context, status failure,
+                      struct str why)
+{
+    const struct foreign_task *task = work->foreign;
+    struct buf updates;
+    struct str body;
+
+    /* A user's task may fail for its input or its rights, which says nothing about the table. */
+    if (task == NULL || task->metadata.size == 0 || str_eq(why, task->log.behind) ||
+        (status_class_of(failure.code) == CLASS_DENIED && work->task->work.owner.user.size > 0))
+        return OK;
+    /* An older leader would never remove the mark. */
+    TRY(cluster_version_need(context->view, CLUSTER_VERSION_0_5_1, "a table that is behind",
+                             context->diag));
+    buf_init(&updates, context->arena, SIZE_MAX);
+    foreign_update_property(FOREIGN_BEHIND,
+                            why.size > 0 && str_is_utf8(why) ? why : STR("see `tarn job tasks`"),
+                            &updates);
+    TRY(buf_finish(&updates, "a commit", context->diag));
+    TRY(TEXT_PRINTF(context->arena, body, context->diag, "{\"updates\":[%.*s]}",
+                    STR_ARG(str_from_pos(buf_view(&updates), 1))));
+    return commit(work, context, body);
+}
+
 static status step_change(struct catalog_work *work, struct catalog_context *context,
                           struct jobs_context *jobs, struct buf *out)
 {
     const struct format_step *step = &work->foreign->made.step;
+    struct str body = step->body;
 
-    if (step->body.size > 0 && !work->foreign->plan.is_dry_run)
-        TRY(commit(work, context));
+    if (work->foreign->metadata.size > 0 && work->foreign->log.behind.size > 0 && !step->has_more)
+        TRY(write_caught_up(context, &body));
+    if (body.size > 0 && !work->foreign->plan.is_dry_run)
+        TRY(commit(work, context, body));
     if (step->body.size > 0 && step->has_more)
         TRY(jobs_again(jobs, work->task->id, work->task->fence));
     buf_str(out, step->result);
@@ -153,8 +211,8 @@ static status prepare_adoption(struct catalog_work *work, struct catalog_context
                                     work->foreign->log.location);
 }
 
-const struct catalog_work_kind delta_follow_kind = {prepare_delta, step_act, step_change};
-const struct catalog_work_kind hudi_follow_kind = {prepare_hudi, step_act, step_change};
+const struct catalog_work_kind delta_follow_kind = {prepare_delta, step_act, step_change, give_up};
+const struct catalog_work_kind hudi_follow_kind = {prepare_hudi, step_act, step_change, give_up};
 const struct catalog_work_kind hudi_adopt_kind = {prepare_adoption, step_act, step_change};
 
 /* --- tidying --- */

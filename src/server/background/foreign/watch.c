@@ -8,8 +8,8 @@
  * W1  A table is active if this leader has found it behind, and it has changed in the last minutes.
  * W2  One pass in SELDOM is thorough: it also looks for a log that was cleaned or recreated. A
  *     table that has not changed for an hour is looked at only then.
- * W3  A task that has failed for good stays for people to read. It is replaced after some minutes,
- *     or sooner in a format whose next commit may mend the failure.
+ * W3  A task that has failed for good stays for people to read. It is replaced after a minute, or
+ *     as soon as the log or a user's choice has changed, because readers wait for it.
  */
 #include "server/background/foreign/watch.h"
 
@@ -22,7 +22,8 @@
 
 enum { TABLES_A_ROUND = 200, BATCH = 50, REQUESTS = 16, SELDOM = 30 };
 enum { BATCH_BYTES = 16 << 20, LOOK_BYTES = 256 << 20 };
-enum { ACTIVE_MS = 10 * 60 * 1000, IDLE_MS = 3600 * 1000, PARKED_MS = 5 * 60 * 1000 };
+enum { ACTIVE_MS = 10 * 60 * 1000, IDLE_MS = 3600 * 1000, PARKED_MS = 60 * 1000 };
+enum { PARKED_MS_MAX = 5 * PARKED_MS };
 /* A table that was behind stays active this long, so that its task has time to commit. */
 enum { TASK_MS = 60 * 1000 };
 
@@ -104,10 +105,9 @@ static bool may_get_task(const struct batch *batch, struct look *look)
         return task.state >= JOBS_DONE;
     look->parked = task.id;
     look->needs_new_commit = (int64_t)task.ended_ms > batch->now_ms - PARKED_MS;
-    /* Tries that fail take at most a tenth of the time. */
-    return !look->needs_new_commit ||
-           (look->log.followed->ops->is_mended_by_commits &&
-            (uint64_t)batch->now_ms > task.ended_ms + 10 * (task.ended_ms - task.started_ms));
+    /* Tries that fail take at most a tenth of the time, unless they are very long. */
+    return (uint64_t)batch->now_ms >
+           task.ended_ms + u64_min(10 * (task.ended_ms - task.started_ms), PARKED_MS_MAX);
 }
 
 /* `history` may be NULL. A table whose rows cannot be read must not hold up the others. */
@@ -124,7 +124,7 @@ static void consider(struct batch *batch, const struct catalog_delta_table *tabl
     if (history != NULL)
         history->is_active = look->log.updated_ms > batch->now_ms - ACTIVE_MS ||
                              history->behind_ms > batch->now_ms - TASK_MS;
-    look->seen = (struct format_look){look->log.followed_state, care};
+    look->seen = (struct format_look){look->log.followed_state, care, look->log.behind.size > 0};
     bool is_idle = care == FORMAT_NEW_COMMITS && look->log.updated_ms < batch->now_ms - IDLE_MS;
     batch->count += !is_idle && may_get_task(batch, look);
 }
@@ -216,6 +216,8 @@ static status look_at(void *context, size_t index, struct diag *diag)
 
     if (loop_may_go_on(&batch->watch->loop) && !is_ok(ask_format(batch->watch, look, diag)))
         look->seen.is_behind = true;
+    look->seen.is_behind |= look->seen.has_failed; /* Only a task removes the table's mark. */
+    look->seen.mark += look->log.choices;
     return OK;
 }
 

@@ -57,6 +57,9 @@ struct catalog_work_kind {
     /* `out` is the task's result, a JSON object. */
     status (*change)(struct catalog_work *work, struct catalog_context *context,
                      struct jobs_context *jobs, struct buf *out);
+    /* Runs in the log entry that parks the task. Its own failure is ignored. May be NULL. */
+    status (*give_up)(struct catalog_work *work, struct catalog_context *context, status failure,
+                      struct str why);
 };
 #define LEADER_KIND(id, name, function, ...) extern const struct catalog_work_kind function##_kind;
 #include "state/jobs/kinds.def"

@@ -66,8 +66,19 @@ static status apply_failure(struct command *command, struct command_context *con
 {
     const struct entry *entry = command->user;
     const struct jobs_task *task = entry->work->task;
-    return jobs_fail(&context->jobs, task->id, task->fence, failure_of(entry->failure), 0,
-                     entry->why);
+    struct jobs_task failed;
+    TRY(jobs_fail(&context->jobs, task->id, task->fence, failure_of(entry->failure), 0,
+                  entry->why));
+    if (entry->kind == NULL || entry->kind->give_up == NULL)
+        return OK;
+    TRY(jobs_get_task(&context->jobs, task->id, &failed));
+    size_t mark = kv_batch_mark(context->jobs.batch);
+    if (failed.state == JOBS_PARKED &&
+        !is_ok(entry->kind->give_up(entry->work, &context->catalog, entry->failure, entry->why))) {
+        kv_batch_rewind(context->jobs.batch, mark);
+        diag_reset(context->catalog.diag);
+    }
+    return OK;
 }
 
 static const struct command_operation fail = {"TASK_FAIL", apply_failure};

@@ -77,6 +77,8 @@ struct catalog_delta_log {
     size_t commit_count;
     const struct followed_format *followed; /* NULL: the table follows no log */
     struct str followed_state;              /* the value of that format's `state_property` */
+    struct str behind;                      /* the value of FOREIGN_BEHIND */
+    uint64_t choices;                       /* foreign_choices_hash */
 };
 
 /* In the context's arena. NO_SUCH_TABLE. */

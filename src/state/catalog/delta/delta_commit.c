@@ -213,18 +213,12 @@ static status want_commit(struct table_edit *edit, struct catalog_delta_step **o
 /* From now on VACUUM deletes all that is not in a folder like _iceberg. */
 static status release(struct table_edit *edit, struct delta_state state)
 {
-    struct buf text = rows__buf(edit->context);
     struct str folder = arena_printf(edit->context->arena, "%.*s/" FOREIGN_ICEBERG_FOLDER,
                                      STR_ARG(edit->now.location));
-    struct json_writer w;
 
     if (folder.data == NULL)
         return NO_MEMORY(edit->context->diag);
-    state.must_rebuild = true;
-    json_writer_init(&w, &text);
-    delta_state_write(&state, &w);
-    TRY(buf_finish(&text, "the state of a Delta log", edit->context->diag));
-    TRY(table__property_set(edit, STR(DELTA_FOLLOWED), buf_view(&text)));
+    TRY(delta__follow_anew(edit, state));
     TRY(table__property_set(edit, STR("write.metadata.path"), folder));
     return table__protection_follow(edit);
 }
@@ -238,6 +232,7 @@ static status take_prepared(struct table_edit *edit, const struct delta_prepared
         TRY(release(edit, prepared->state));
     if (delta->from == DELTA_BY_PATH) {
         TRY(table__property_remove(edit, STR(DELTA_FOLLOWED)));
+        TRY(table__property_remove(edit, STR(FOREIGN_BEHIND)));
         TRY(table__protection_adopt(edit));
     }
     bool is_kept = delta->to == DELTA_CLOSED || delta->to == DELTA_BY_CATALOG;

@@ -40,6 +40,16 @@ bool delta__is_news(const struct table_edit *edit);
 status delta__check_leaving(struct catalog_context *context, const struct catalog__place *place,
                             uint64_t id, bool *in_purges);
 
+/* --- followed/behind.c --- */
+
+/* For a load or a plan of any table. ILLEGAL_ARGUMENT: its rows may be outdated. */
+status delta__check_reader(struct catalog_context *context, const struct catalog_request *request,
+                           uint32_t warehouse, uint64_t table, const struct table_header *header);
+/* For a client's edit of a followed table's properties. If it changes a choice
+ * (table/foreign/choices.h), the table is behind from then on. ILLEGAL_ARGUMENT, UNSUPPORTED. */
+status delta__check_choices(struct table_edit *edit, const struct json *before,
+                            const struct json *after, bool *out_are_changed);
+
 /* --- followed/hudi_rules.c --- */
 
 /* After the updates of any edit. ILLEGAL_ARGUMENT. */
@@ -53,6 +63,8 @@ status delta__properties(struct catalog_context *context, uint32_t warehouse, ui
                          const struct json **out);
 status delta__read_log(struct catalog_context *context, uint32_t warehouse, uint64_t table,
                        const struct table_header *header, struct catalog_delta_log *out);
+/* Makes the follower of the log read all files again, from this state on. */
+status delta__follow_anew(struct table_edit *edit, struct delta_state state);
 /* NULL: the table has no log any more. */
 status delta__put_state(struct table_edit *edit, const struct delta_state *state);
 status delta__write_metadata(struct catalog_context *context, uint32_t warehouse, uint64_t table,

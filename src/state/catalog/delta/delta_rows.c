@@ -11,6 +11,7 @@
 #include "state/catalog/rows.h"
 #include "state/catalog/table/scan_rows.h"
 #include "state/kv/cluster_version.h"
+#include "table/foreign/choices.h"
 
 #include <inttypes.h>
 
@@ -59,6 +60,8 @@ status delta__read_log(struct catalog_context *context, uint32_t warehouse, uint
         TRY(delta__properties(context, warehouse, table, &properties));
         out->followed = header->follows_hudi ? &followed_hudi : &followed_delta;
         out->followed_state = json_text(properties, out->followed->ops->state_property);
+        out->behind = json_text(properties, FOREIGN_BEHIND);
+        out->choices = foreign_choices_hash(properties);
     }
     return outbox__delta_commits(context, warehouse, table, &out->commits, &out->commit_count);
 }
@@ -119,6 +122,18 @@ static status keep_history(struct table_edit *edit, const struct key *key)
     TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_4_6, context->diag, &is_upgraded));
     return is_upgraded && !edit->creating ? history_keep_row(context, &edit->place->warehouse, key)
                                           : OK;
+}
+
+status delta__follow_anew(struct table_edit *edit, struct delta_state state)
+{
+    struct buf text = rows__buf(edit->context);
+    struct json_writer w;
+
+    state.must_rebuild = true;
+    json_writer_init(&w, &text);
+    delta_state_write(&state, &w);
+    TRY(buf_finish(&text, "the state of a Delta log", edit->context->diag));
+    return table__property_set(edit, STR(DELTA_FOLLOWED), buf_view(&text));
 }
 
 status delta__put_state(struct table_edit *edit, const struct delta_state *state)

@@ -13,6 +13,7 @@
 #include "state/catalog/history/points.h"
 #include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"
+#include "table/foreign/choices.h"
 
 status delta__mode_of(struct table_edit *edit, enum delta_mode *out)
 {
@@ -62,6 +63,38 @@ bool delta__is_news(const struct table_edit *edit)
     return changes_table(edit) || edit->delta->from != edit->delta->to;
 }
 
+/* The manifests hold instants, so another zone needs new ones. Only the follower writes those. */
+static status check_followed_zone(struct table_edit *edit)
+{
+    const struct table_delta *delta = edit->delta;
+    struct catalog_delta_log log;
+    bool is_changed = false;
+
+    TRY(delta__check_choices(edit, delta->before, delta->after, &is_changed));
+    if (!is_changed)
+        return OK;
+    if (delta->to != DELTA_BY_PATH)
+        return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
+                    "Set " FOREIGN_TIME_ZONE " first, and adopt the table by a later commit");
+    TRY(delta__read_log(edit->context, edit->place->warehouse.id, edit->id, &edit->base, &log));
+    return delta__follow_anew(edit, log.state);
+}
+
+/* Without a zone, a shared table has no such times, or has taken them as UTC in an old release. */
+static status check_shared_zone(struct table_edit *edit)
+{
+    struct str before = foreign_zone_name(edit->delta->before);
+    struct str after = foreign_zone_name(edit->delta->after);
+
+    if (edit->base.current_snapshot_id == TABLE_NO_SNAPSHOT ||
+        str_eq(before.size > 0 ? before : STR("UTC"), after.size > 0 ? after : STR("UTC")))
+        return OK;
+    return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
+                "Cannot change " FOREIGN_TIME_ZONE " of a shared table, because its files would "
+                "keep their old times. Run `tarn table release`, and then `tarn table adopt` with "
+                "--time-zone");
+}
+
 /* A table that follows a Delta log may change only through that log (R1). */
 static status check_followed(struct table_edit *edit)
 {
@@ -79,6 +112,7 @@ static status check_followed(struct table_edit *edit)
                     "The table %.*s is read-only: it follows a Delta log that others write by "
                     "path. To write it here, run: tarn table adopt",
                     STR_ARG(str_cut(edit->place->dotted, 200)));
+    TRY(check_followed_zone(edit));
     /* An adoption writes a commit that shuts out those who open the table by its path. */
     return delta->to == DELTA_BY_PATH ? OK
                                       : owner_check(edit->context, &edit->place->warehouse,
@@ -184,6 +218,8 @@ status delta__check_edit(struct table_edit *edit)
                     " as it is");
     if (delta->from == DELTA_BY_PATH)
         return check_followed(edit);
+    if (delta->from == DELTA_BY_CATALOG)
+        TRY(check_shared_zone(edit));
     if (delta->to == DELTA_BY_PATH && !has_log)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The table has no Delta log to release: set " DELTA_ENABLED " to true first. "

@@ -3,6 +3,7 @@
  * hudi_rules.c - a table that follows a Hudi timeline changes only by that timeline.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/rows.h"
 #include "state/catalog/table/protection.h"
 #include "state/kv/cluster_version.h"
 #include "table/hudi/follow.h"
@@ -14,11 +15,13 @@ static bool has_state(struct table_edit *edit)
     return table__property_get(edit, HUDI_FOLLOWED, &text);
 }
 
-static status changes_properties(struct table_edit *edit, bool *out)
+static status check_properties(struct table_edit *edit, bool *out)
 {
     static const char *const names[] = {HUDI_FOLLOWED, NAME_MAPPING_PROPERTY, DELTA_ENABLED,
                                         "gc.enabled", "write.metadata.path"};
-    const struct json *before = NULL;
+    const struct json *before = NULL, *after = NULL;
+    struct buf text = rows__buf(edit->context);
+    bool has_other_choices = false;
 
     TRY(delta__properties(edit->context, edit->place->warehouse.id, edit->id, &before));
     for (size_t i = 0; i < COUNTOF(names); i++) {
@@ -26,7 +29,9 @@ static status changes_properties(struct table_edit *edit, bool *out)
         (void)table__property_get(edit, names[i], &now);
         *out |= !str_eq(now, json_text(before, names[i]));
     }
-    return OK;
+    table__properties_write(edit, &text);
+    TRY(json_parse_buf(&text, edit->context->diag, &after));
+    return delta__check_choices(edit, before, after, &has_other_choices);
 }
 
 status delta__check_hudi(struct table_edit *edit)
@@ -51,7 +56,7 @@ status delta__check_hudi(struct table_edit *edit)
                       now->format_version != base->format_version ||
                       !str_eq(now->location, base->location);
     if (has_properties)
-        TRY(changes_properties(edit, &is_changed));
+        TRY(check_properties(edit, &is_changed));
     if (!is_changed)
         return OK;
     return FAIL(context->diag, ILLEGAL_ARGUMENT,

@@ -12,6 +12,7 @@
 #include "state/catalog/table/protection.h"
 #include "state/catalog/view/view_internal.h"
 #include "table/delta/properties.h"
+#include "table/foreign/choices.h"
 #include "table/foreign/properties.h"
 #include "table/hudi/follow.h"
 #include "table/schema/field_names.h"
@@ -61,12 +62,13 @@ static enum fate fate_of(const struct filling *self, struct str name)
     if (self->step->change.kind == CATALOG_OBJECT_NAMESPACE)
         return str_is(name, "location") ? STAYS : GOES_BACK;
     if (str_is(name, DELTA_FOLLOWED) || str_is(name, HUDI_FOLLOWED) ||
-        str_is(name, GC_UNTIL_ADOPTED) || str_is(name, FIELD_NAMES_PROPERTY) ||
-        str_is(name, FIELD_NAMES_UNDONE) ||
+        str_is(name, FOREIGN_BEHIND) || str_is(name, GC_UNTIL_ADOPTED) ||
+        str_is(name, FIELD_NAMES_PROPERTY) || str_is(name, FIELD_NAMES_UNDONE) ||
         (str_is(name, "gc.enabled") && json_get(from->properties, GC_UNTIL_ADOPTED) != NULL) ||
         (str_is(name, NAME_MAPPING_PROPERTY) && to->header.delta_mode != DELTA_OFF))
         return IS_TARNS;
     bool stays = str_starts(name, STR("delta")) || str_starts(name, STR("data-expire.")) ||
+                 str_is(name, FOREIGN_TIME_ZONE) || str_is(name, FOREIGN_BASE_FILES_ONLY) ||
                  table__property_is_folder(name) || table__property_is_reserved(name) ||
                  str_is(name, PROPERTY_ENCRYPTION_KEY) ||
                  table__protection_weakens(name, present, wanted);

@@ -7,7 +7,7 @@
  * An ETag depends on the table, its metadata location, its settings and the mode. So a conditional
  * load reads one row.
  */
-#include "state/catalog/table/table.h"
+#include "state/catalog/delta/delta_internal.h"
 
 /* Iceberg's Java library has such a setting only for S3. It holds for a client's own keys too. */
 struct str table__client_settings(const struct catalog_warehouse *warehouse)
@@ -57,6 +57,7 @@ status table__load(struct catalog_context *context, const struct catalog_request
     struct table_header header;
     TRY(table__header_get(context->view, context->arena, place->warehouse.id, id, context->diag,
                           &header));
+    TRY(delta__check_reader(context, request, place->warehouse.id, id, &header));
     TRY(table__respond_header(context, place, id, &header, true, request->refs_only, &response));
     /* DuckDB 1.5 reads the newest snapshot that it finds, even if the table has no current one.
      * That may be a snapshot that was undone or replaced, or that of another branch. */

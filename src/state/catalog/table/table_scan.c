@@ -6,6 +6,7 @@
  * The operations of scan planning only find the table here. Their answers come from its manifests,
  * which only a caller that may wait can read.
  */
+#include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/operations.h"
 #include "state/catalog/table/scan_rows.h"
 #include "state/catalog/table/table.h"
@@ -151,8 +152,12 @@ static status find_table(struct catalog_context *context, const struct catalog_r
 OPERATION(operation__table_plan)
 {
     const struct json *body;
+    struct table_header header;
     TRY(operation__body(context, request, &body));
-    return find_table(context, request, warehouse, out);
+    TRY(find_table(context, request, warehouse, out));
+    TRY(table__header_get(context->view, context->arena, warehouse->id, out->object_id,
+                          context->diag, &header));
+    return delta__check_reader(context, request, warehouse->id, out->object_id, &header);
 }
 
 /* Plans are answered at once and not stored, so none can be fetched later. */

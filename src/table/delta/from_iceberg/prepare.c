@@ -360,9 +360,10 @@ status delta_prepare(struct foreign_store *store, const struct delta_request *re
     arena_init(&job.text_arena, store->allocator, FOREIGN_ARENA_BYTES_MAX);
     buf_init(&job.text, &job.text_arena, 2 * (size_t)DELTA_ACTION_BYTES_MAX);
     buf_init(&job.former, arena, DELTA_ACTION_BYTES_MAX);
-    delta_value_texts_init(&job.value_texts, arena,
-                           property_flag(request->table->properties, DELTA_TIMES_IN_UTC, false));
-    status result = write_commit(&job, out);
+    status result =
+        delta_value_texts_init(&job.value_texts, store, request->table->properties, arena, diag);
+    if (is_ok(result))
+        result = write_commit(&job, out);
     id_set_deinit(&job.value_texts.known);
     delta_vectors_deinit(&job.vectors);
     id_set_deinit(&job.touched);

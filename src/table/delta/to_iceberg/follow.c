@@ -280,6 +280,25 @@ static status look_back(struct foreign_store *store, const struct delta_state *s
                : OK;
 }
 
+static status add_to_mark(void *context, const struct foreign_entry *entry, struct diag *diag)
+{
+    uint64_t *mark = context;
+    (void)diag;
+    *mark += hash128(entry->name, entry->bytes).low;
+    return OK;
+}
+
+static status mark_log(struct foreign_store *store, int64_t version, struct arena *arena,
+                       struct diag *diag, uint64_t *mark)
+{
+    struct str folder, after;
+    TRY(TEXT_PRINTF(arena, folder, diag, "%.*s/" DELTA_LOG, STR_ARG(store->location)));
+    TRY(TEXT_PRINTF(arena, after, diag, "%020" PRId64, version));
+    return store->list_after == NULL
+               ? store->list(store, folder, add_to_mark, mark, diag)
+               : store->list_after(store, folder, after, add_to_mark, mark, diag);
+}
+
 static status is_behind(struct foreign_store *store, struct format_look *look, struct arena *arena,
                         struct diag *diag)
 {
@@ -287,6 +306,9 @@ static status is_behind(struct foreign_store *store, struct format_look *look, s
     const struct json *json;
     TRY(json_parse_document(arena, look->state, diag, &json));
     TRY(delta_state_parse(json, arena, diag, &state));
+    look->mark = 0;
+    if (look->has_failed)
+        TRY(mark_log(store, state.version, arena, diag, &look->mark));
     look->is_behind = state.must_rebuild;
     if (!look->is_behind)
         TRY(foreign_exists(store,
