@@ -403,8 +403,11 @@ def test_owners_of_files_views_and_lake_formation(_):
                    ViewExpandedText="SELECT 1 AS a", StorageDescriptor=None)
         move.iceberg().create_table("kinds.ice", SCHEMA)
         del move.glue.tables["kinds", "ice"]["StorageDescriptor"]
+        assert move.run("--only", "kinds.guarded", "--only", "kinds.filtered", "--dry-run",
+                        code=1) == {"guarded": "failed", "filtered": "failed"}
+        assert all("add --yes" in move.reasons[each] for each in ("guarded", "filtered"))
         for outcome in ("registered", "same"):
-            assert set(move.run().values()) == {outcome}, move.reasons
+            assert set(move.run("--yes").values()) == {outcome}, move.reasons
             assert "Lake Formation" in move.reasons["guarded"]
             assert "hides from this identity are missing" in move.reasons["guarded"]
             assert "row-level security" in move.reasons["filtered"]
@@ -413,7 +416,7 @@ def test_owners_of_files_views_and_lake_formation(_):
             "managed"]
         folder = move.hive.get_database("kinds").locationUri
         move.glue.databases["kinds"]["Description"] = "new"
-        assert move.run("--overwrite")["kinds"] == "replaced"
+        assert move.run("--overwrite", "--yes")["kinds"] == "replaced"
         assert move.hive.get_database("kinds").locationUri == folder
         assert move.entry("bare").viewExpandedText == "SELECT 1 AS a"
         file = door.put(f"{move.folder}/untyped", rows(1))

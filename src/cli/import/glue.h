@@ -49,6 +49,8 @@ status glue_database(const struct json *entry, struct arena *arena, struct diag 
  * know about the copy, and may be empty. */
 status glue_table(const struct json *entry, struct arena *arena, struct diag *diag,
                   struct hive_value *out, struct str *out_note);
+/* INVALID: Glue restricts who sees which rows or columns of the table, and a copy would not. */
+status glue_check_unguarded(const struct json *entry, struct diag *diag);
 /* Turns a page into a list of the table's partitions. INVALID as for a table. */
 status glue_partition_list(const struct json *page, struct hive_value table, struct arena *arena,
                            struct diag *diag, struct hive_value *out);
@@ -65,6 +67,7 @@ status glue_read_partitions(struct glue *glue, struct hive_value table, glue_vis
 
 status glue_get_database(struct glue *glue, struct str name, struct arena *arena, struct diag *diag,
                          struct hive_value *out);
-/* *out is absent if there is no such table. */
-status glue_get_table(struct glue *glue, struct str database, struct str name, struct arena *arena,
-                      struct diag *diag, struct hive_value *out, struct str *out_note);
+/* *out is absent if there is no such table. Only `takes_guarded` skips glue_check_unguarded. */
+status glue_get_table(struct glue *glue, struct str database, struct str name, bool takes_guarded,
+                      struct arena *arena, struct diag *diag, struct hive_value *out,
+                      struct str *out_note);

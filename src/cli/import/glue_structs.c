@@ -289,13 +289,29 @@ static status check_table(const struct json *entry, struct diag *diag)
     return defect == NULL ? OK : FAIL(diag, INVALID, "it %s", defect);
 }
 
-static struct str note_on(const struct json *entry)
+static struct str note_on_guards(const struct json *entry)
 {
     if (json_bool_or(entry, "IsRegisteredWithLakeFormation", false))
         return STR("Lake Formation's permissions and its filters of rows and columns do not apply "
                    "in tarn. Columns that it hides from this identity are missing");
     if (json_text(json_get(entry, "RLSProperties"), "DefaultRLSPolicy").size > 0)
         return STR("its policy of row-level security does not apply in tarn");
+    return STR("");
+}
+
+status glue_check_unguarded(const struct json *entry, struct diag *diag)
+{
+    struct str note = note_on_guards(entry);
+
+    return note.size == 0
+               ? OK
+               : FAIL(diag, INVALID, "%.*s. To import it anyway, add --yes", STR_ARG(note));
+}
+
+static struct str note_on(const struct json *entry)
+{
+    if (note_on_guards(entry).size > 0)
+        return note_on_guards(entry);
     if (is_view(entry) && property_is_true(parameter(entry, "presto_view")))
         return STR("only Trino and Presto read this view, and its text may name the catalog "
                    "awsdatacatalog");

@@ -272,8 +272,8 @@ status hive_import_table(struct hive_import *self)
     struct str note = STR("");
 
     if (self->run->glue != NULL)
-        TRY(glue_get_table(self->run->glue, self->database, self->name, self->arena, self->diag,
-                           &table, &note));
+        TRY(glue_get_table(self->run->glue, self->database, self->name, self->run->takes_guarded,
+                           self->arena, self->diag, &table, &note));
     else
         TRY(get_table(self, self->source, &table));
     if (table.type == HIVE_ABSENT)

@@ -118,8 +118,9 @@ status glue_get_database(struct glue *glue, struct str name, struct arena *arena
     return glue_database(entry, arena, diag, out);
 }
 
-status glue_get_table(struct glue *glue, struct str database, struct str name, struct arena *arena,
-                      struct diag *diag, struct hive_value *out, struct str *out_note)
+status glue_get_table(struct glue *glue, struct str database, struct str name, bool takes_guarded,
+                      struct arena *arena, struct diag *diag, struct hive_value *out,
+                      struct str *out_note)
 {
     const struct json *answer, *entry;
     status result =
@@ -132,5 +133,6 @@ status glue_get_table(struct glue *glue, struct str database, struct str name, s
     }
     TRY(result);
     TRY(json_need_object(answer, "Table", "Glue's answer", diag, &entry));
-    return glue_table(entry, arena, diag, out, out_note);
+    TRY(glue_table(entry, arena, diag, out, out_note));
+    return takes_guarded ? OK : glue_check_unguarded(entry, diag);
 }
