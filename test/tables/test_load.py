@@ -13,7 +13,9 @@ from both import SHARED, ids, rows, shared
 from lake import refused
 from loading import column, load, saved
 from node import TARN
+from pyiceberg.schema import Schema
 from pyiceberg.transforms import BucketTransform, IdentityTransform
+from pyiceberg.types import LongType, NestedField
 
 CLEAN = ('id,zip,name,amount,day,paid\n1,01234,"Åse; ""x"", y",1234.5,2026-02-01,true\n'
          '2,99999,"two\nlines",0.25,2026-02-13,false\n3,,,,,\n')
@@ -30,6 +32,14 @@ def ends(text, end):
 
 def moment(*parts):
     return datetime.datetime(*parts, tzinfo=datetime.UTC)
+
+
+def test_a_key_is_repeated_only_on_request():
+    shared().create("keyed", {}, Schema(NestedField(1, "id", LongType(), required=True),
+                                        identifier_field_ids=[1]))
+    with refused("a key could get two rows"):
+        load("id\n1\n", into="keyed")
+    assert load("id\n1\n", "--yes", into="keyed") == [{"id": 1}]
 
 
 def test_files_as_people_save_them():

@@ -116,6 +116,7 @@ static status read_flags(struct cli *cli, struct diag *diag, struct load *load)
     load->csv_columns = str_from(args_get(args, "csv-columns"));
     options->columns = str_from(args_get(args, "columns"));
     options->null_text = str_from(args_get(args, "null"));
+    load->may_repeat_keys = args_has(args, "yes");
     options->time_zone = str_from(args_get(args, "time-zone"));
     TRY(args_u64(args, "header-line", diag, &load->header_line));
     TRY(read_date_order(args_get(args, "date-format"), diag, &options->date_form));

@@ -214,6 +214,12 @@ static status find_table(struct load_run *run)
         return FAIL(run->diag, USAGE,
                     "-p is for a new table, and this one exists. Use `tarn table properties set`");
     run->convert.schema = run->job.table.metadata->schema_json;
+    if (json_size(json_get(run->convert.schema, "identifier-field-ids")) > 0 &&
+        !run->load->may_repeat_keys)
+        return FAIL(run->diag, ILLEGAL_ARGUMENT,
+                    "the table has identifier fields, but a load only appends, so a key could get "
+                    "two rows. If all keys of the files are new, add --yes. Otherwise use an "
+                    "engine's MERGE");
     return OK;
 }
 

@@ -24,6 +24,7 @@ struct load {
     struct str csv_columns; /* of files without a header, with commas */
     struct convert_options options;
     const struct json *properties; /* of a new table; may be NULL */
+    bool may_repeat_keys;          /* of a table with identifier fields */
 
     /* Like fopen, since a user's file may be a pipe, which `env` cannot read. A NULL path is
      * standard input, which is never closed. */
