@@ -403,8 +403,8 @@ def test_owners_of_files_views_and_lake_formation(_):
                    ViewExpandedText="SELECT 1 AS a", StorageDescriptor=None)
         move.iceberg().create_table("kinds.ice", SCHEMA)
         del move.glue.tables["kinds", "ice"]["StorageDescriptor"]
-        assert move.run("--only", "kinds.guarded", "--only", "kinds.filtered", "--dry-run",
-                        code=1) == {"guarded": "failed", "filtered": "failed"}
+        outcomes = move.run("--dry-run", code=7)
+        assert {name for name in outcomes if outcomes[name] == "failed"} == {"guarded", "filtered"}
         assert all("add --yes" in move.reasons[each] for each in ("guarded", "filtered"))
         for outcome in ("registered", "same"):
             assert set(move.run("--yes").values()) == {outcome}, move.reasons
