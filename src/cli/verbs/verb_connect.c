@@ -28,12 +28,15 @@ enum word {
     S3_ENDPOINT,
     S3_REGION,
     IF_PATH_STYLE,
+    S3A_SSE,
+    KMS_KEY,
     WORDS
 };
 static const char *const words[WORDS] = {
-    "@URI@",   "@WAREHOUSE@",   "@THRIFT@",    "@CA@",           "@CERT@",    "@KEY@",
-    "@IF_CA@", "@IF_CERT@",     "@IF_FILES@",  "@IF_TOKEN@",     "@IF_OPEN@", "@HADOOP_AWS@",
-    "@IF_S3@", "@S3_ENDPOINT@", "@S3_REGION@", "@IF_PATH_STYLE@"};
+    "@URI@",           "@WAREHOUSE@",  "@THRIFT@",  "@CA@",          "@CERT@",
+    "@KEY@",           "@IF_CA@",      "@IF_CERT@", "@IF_FILES@",    "@IF_TOKEN@",
+    "@IF_OPEN@",       "@HADOOP_AWS@", "@IF_S3@",   "@S3_ENDPOINT@", "@S3_REGION@",
+    "@IF_PATH_STYLE@", "@S3A_SSE@",    "@KMS_KEY@"};
 
 /* Java reads no PEM files. The trust store begins as a copy of Java's own, because the engine also
  * uses it for object stores. `c` begins a comment. */
@@ -211,6 +214,8 @@ static const struct engine engines[] = {
      "  --conf spark.hadoop.fs.s3a.endpoint=@S3_ENDPOINT@ \\\n"
      "  --conf spark.hadoop.fs.s3a.endpoint.region=@S3_REGION@ \\\n"
      "@IF_PATH_STYLE@  --conf spark.hadoop.fs.s3a.path.style.access=true \\\n"
+     "  --conf spark.hadoop.fs.s3a.encryption.algorithm=@S3A_SSE@ \\\n"
+     "  --conf spark.hadoop.fs.s3a.encryption.key=@KMS_KEY@ \\\n"
      "  --conf spark.sql.sources.default=delta \\\n"
      "  --conf spark.sql.extensions=io.delta.sql.DeltaSparkSessionExtension \\\n"
      "  --conf spark.sql.catalog.spark_catalog=org.apache.spark.sql.delta.catalog.DeltaCatalog \\\n"
@@ -426,6 +431,11 @@ static void add_store(struct cli *cli, const char *values[WORDS])
     values[S3_ENDPOINT] = setting_of(cli, storage, "endpoint");
     values[S3_REGION] = setting_of(cli, storage, "region");
     values[IF_PATH_STYLE] = json_bool_or(storage, "path-style", false) ? "" : NULL;
+    struct str sse = json_text(storage, "sse");
+    values[S3A_SSE] = str_is(sse, "aws:kms")        ? "SSE-KMS"
+                      : str_is(sse, "aws:kms:dsse") ? "DSSE-KMS"
+                                                    : setting_of(cli, storage, "sse");
+    values[KMS_KEY] = setting_of(cli, storage, "kms-key-id");
 }
 
 /* Through the other APIs an engine would read the present, or find no such catalog. etcdctl uses

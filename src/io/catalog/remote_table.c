@@ -13,6 +13,7 @@
  *     credentials, which is enough for a bucket that is open to everybody.
  * T6  A worker asks for keys that also delete, to take back the files of a failed attempt. A user
  *     who is no worker gets the usual keys, and such files stay until orphans are removed.
+ * T7  Every store writes with the warehouse's encryption, wherever its keys come from.
  */
 #include "io/catalog/remote_table.h"
 
@@ -115,6 +116,13 @@ static void use_identity(struct str root, const struct remote_endpoint *endpoint
     profile->withholds_identity = true;
 }
 
+/* T7 */
+static void encrypt_as(const struct remote_endpoint *endpoint, struct storage_profile *profile)
+{
+    profile->sse = endpoint->sse;
+    profile->kms_key_id = endpoint->kms_key_id;
+}
+
 status remote_keys_of_environment(struct str root, const struct remote_endpoint *endpoint,
                                   struct arena *arena, struct diag *diag,
                                   struct storage_profile *out)
@@ -123,6 +131,7 @@ status remote_keys_of_environment(struct str root, const struct remote_endpoint 
     (void)storage_kind_of(root, &kind);
     TRY(storage_profile_from_environment(kind, from_environment, NULL, arena, diag, out));
     out->requester_pays = endpoint->requester_pays;
+    encrypt_as(endpoint, out);
     if (storage_uses_identity(out)) {
         use_identity(root, endpoint, arena, out);
         return OK;
@@ -163,6 +172,7 @@ static status find_keys(const struct json *answer, struct str location,
             endpoint->url.size > 0 ? endpoint->url : storage_own_endpoint(kind, arena);
     /* The catalog is trusted to tell where its files are. */
     profile.allow_private_endpoint = true;
+    encrypt_as(endpoint, &profile);
     *out = profile;
     return OK;
 }
@@ -209,11 +219,11 @@ static void forget_keys(struct key_source *self)
 static status copy_texts(struct newer_keys *keys, const struct remote *remote,
                          const struct remote_table *table, struct diag *diag)
 {
-    struct str *const texts[] = {&keys->remote.uri,           &keys->remote.management,
-                                 &keys->remote.prefix,        &keys->remote.separator,
-                                 &keys->remote.authorization, &keys->location,
-                                 &keys->endpoint.url,         &keys->endpoint.region,
-                                 &keys->endpoint.role_arn,    &keys->endpoint.external_id};
+    struct str *const texts[] = {
+        &keys->remote.uri,           &keys->remote.management,    &keys->remote.prefix,
+        &keys->remote.separator,     &keys->remote.authorization, &keys->location,
+        &keys->endpoint.url,         &keys->endpoint.region,      &keys->endpoint.role_arn,
+        &keys->endpoint.external_id, &keys->endpoint.kms_key_id};
     struct str path = remote_object_path(remote, &keys->arena, &table->name, "tables");
     keys->path = arena_printf(&keys->arena, "%.*s/credentials", STR_ARG(path));
     keys->location = table->location;
@@ -266,6 +276,11 @@ static status find_root(struct remote *remote, struct arena *arena, struct diag 
     table->endpoint.lends_identity = has_identity || json_is_null(storage);
     table->endpoint.role_arn = has_identity ? json_text(storage, "role-arn") : STR("");
     table->endpoint.external_id = has_identity ? json_text(storage, "external-id") : STR("");
+    table->endpoint.kms_key_id = json_text(storage, "kms-key-id");
+    if (!storage_sse_of(json_text(storage, "sse"), &table->endpoint.sse))
+        return FAIL(diag, UNSUPPORTED,
+                    "the warehouse asks for an encryption that this program does not know. Use the "
+                    "same version of tarn as the server");
     return json_need_str(reply.json, "location", "the warehouse", diag, &table->root);
 }
 
@@ -338,6 +353,9 @@ status remote_table_load(struct remote *remote, struct arena *arena, struct diag
     ASSERT(table->store == NULL && table->name.count > 1);
     TRY(use_warehouse(remote, arena, diag, table));
     TRY(get_table(remote, arena, diag, table, &reply));
+    struct str refusal = json_text(json_get(reply.json, "config"), "tarn.access-denied");
+    if (refusal.size > 0)
+        return FAIL(diag, DENIED, "%.*s", STR_ARG(refusal));
     TRY(read_metadata(&reply, arena, diag, &table->metadata));
     TRY(choose_snapshot(arena, diag, table));
     table->location = table->metadata->location;

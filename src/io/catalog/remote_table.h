@@ -29,6 +29,8 @@ struct remote_table {
         /* The operator has agreed that the warehouse uses the platform's identity. */
         bool lends_identity;
         struct str role_arn, external_id; /* of such a warehouse */
+        enum storage_sse sse;
+        struct str kms_key_id;
     } endpoint;
     /* Reads and writes the table's files, whatever storage they lie on, and renews its keys before
      * they end; any thread. */
@@ -55,7 +57,7 @@ status remote_table_of_dropped(struct remote *remote, struct str warehouse, stru
                                struct str endpoint, struct arena *arena, struct diag *diag,
                                struct remote_table *table);
 /* The keys or the identity of this process, for the warehouse at `root`. On S3 they get `endpoint`
- * unless the environment names one. */
+ * unless the environment names one. They always get its encryption. */
 status remote_keys_of_environment(struct str root, const struct remote_endpoint *endpoint,
                                   struct arena *arena, struct diag *diag,
                                   struct storage_profile *out);

@@ -62,6 +62,23 @@ static const char *const sse_names[] = {"none", "AES256", "aws:kms", "aws:kms:ds
 static const char *const credentials_names[] = {"none", "static", "sts", "sas", "downscope"};
 static const char *const kind_names[] = {"file", "s3", "gcs", "adls"};
 
+struct str storage_sse_name(enum storage_sse sse)
+{
+    ASSERT(sse < COUNTOF(sse_names));
+    return sse == STORAGE_SSE_NONE ? STR("") : str_from(sse_names[sse]);
+}
+
+bool storage_sse_of(struct str name, enum storage_sse *out)
+{
+    for (enum storage_sse sse = STORAGE_SSE_NONE; sse < COUNTOF(sse_names); sse++) {
+        if (str_eq(name, storage_sse_name(sse))) {
+            *out = sse;
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *storage_kind_name(enum storage_kind kind)
 {
     return kind_names[kind];

@@ -90,6 +90,11 @@ bool storage_kind_of(struct str location, enum storage_kind *out);
 /* "file", "s3", "gcs", "adls". */
 const char *storage_kind_name(enum storage_kind kind);
 
+/* "AES256", "aws:kms" or "aws:kms:dsse", as profiles and S3's headers have them; empty: none. */
+struct str storage_sse_name(enum storage_sse sse);
+/* The way back. False: the name is unknown. */
+bool storage_sse_of(struct str name, enum storage_sse *out);
+
 /* Whether the key with this name belongs to the secret document. */
 bool storage_key_is_secret(struct str name);
 

@@ -9,7 +9,8 @@
  * Y3  An object moves to another class by a copy onto itself: readers see the old one or the new
  *     one, which have the same bytes. An object that is deleted meanwhile may exist again
  *     afterwards. The caller must check that, or leave it to the search for orphans.
- * Y4  A copy would get the bucket's encryption, so it names the encryption that the object has.
+ * Y4  A copy would get the bucket's encryption, so it names the encryption that the object has,
+ *     or the profile's if that is stronger.
  * Y5  R2 demands that all parts but the last have one size. That needs more requests, so other
  *     storages get such parts only after they have refused an upload with InvalidPart.
  *     https://developers.cloudflare.com/r2/objects/multipart-objects/

@@ -24,12 +24,17 @@ static struct str encoded_tags(const struct s3_store *store, struct arena *arena
 
 static struct s3_encryption encryption_of(const struct storage_profile *profile)
 {
-    static const char *const algorithms[] = {[STORAGE_SSE_NONE] = "",
-                                             [STORAGE_SSE_AES256] = "AES256",
-                                             [STORAGE_SSE_KMS] = "aws:kms",
-                                             [STORAGE_SSE_KMS_DSSE] = "aws:kms:dsse"};
-    ASSERT(profile->sse < COUNTOF(algorithms));
-    return (struct s3_encryption){str_from(algorithms[profile->sse]), profile->kms_key_id, STR("")};
+    return (struct s3_encryption){storage_sse_name(profile->sse), profile->kms_key_id, STR("")};
+}
+
+/* A copy keeps the encryption of its original unless the profile asks for a stronger one.
+ * Another KMS key than the profile's stays, since fewer users may be allowed to use it. */
+static struct s3_encryption at_least(const struct storage_profile *profile,
+                                     struct s3_encryption found)
+{
+    enum storage_sse sse = STORAGE_SSE_NONE;
+    (void)storage_sse_of(found.algorithm, &sse);
+    return sse < profile->sse ? encryption_of(profile) : found;
 }
 
 void s3__add_properties_with(const struct s3_store *store, struct s3_call *call,
@@ -38,8 +43,7 @@ void s3__add_properties_with(const struct s3_store *store, struct s3_call *call,
 {
     if (storage_class.size == 0)
         storage_class = store->profile.storage_class;
-    if (encryption.algorithm.size == 0)
-        encryption = encryption_of(&store->profile);
+    encryption = at_least(&store->profile, encryption);
     s3_call__header(call, STR("content-type"), STR("application/octet-stream"));
     if (encryption.algorithm.size > 0)
         s3_call__vendor(store, call, arena, "server-side-encryption", encryption.algorithm);

@@ -136,7 +136,7 @@ struct str s3__crc_text(uint32_t crc, struct arena *arena);
 /* Adds the headers for encryption and storage class of a new object. Empty class: the profile's. */
 void s3__add_properties(const struct s3_store *store, struct s3_call *call,
                         struct str storage_class, struct arena *arena);
-/* The same for the copy of an object. Without an algorithm: the profile's encryption. */
+/* The same for the copy of an object. It gets at least the profile's encryption. */
 void s3__add_properties_with(const struct s3_store *store, struct s3_call *call,
                              struct str storage_class, struct s3_encryption encryption,
                              struct arena *arena);

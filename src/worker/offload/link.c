@@ -64,14 +64,14 @@ static status use_own_keys(struct str root, struct storage_profile *profile, str
                                              given.requester_pays,
                                              lends,
                                              lends ? given.role_arn : STR(""),
-                                             lends ? given.external_id : STR("")};
+                                             lends ? given.external_id : STR(""),
+                                             given.sse,
+                                             given.kms_key_id};
     TRY(remote_keys_of_environment(root, &endpoint, arena, diag, profile));
     /* Else requests would go to the cloud, where a stranger may have a bucket of that name. */
     if (given.endpoint.size > 0 && profile->endpoint.size == 0)
         return FAIL(diag, DENIED, "the worker has no credentials for %.*s",
                     STR_ARG(given.endpoint));
-    profile->sse = given.sse;
-    profile->kms_key_id = given.kms_key_id;
     profile->storage_class = given.storage_class;
     return OK;
 }

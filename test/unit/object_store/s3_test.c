@@ -284,7 +284,7 @@ static void two_layers_of_encryption_are_asked_for(void **state)
     }
 }
 
-static void a_moved_object_keeps_its_encryption(void **state)
+static void a_moved_object_keeps_all_but_a_weaker_encryption(void **state)
 {
     struct fixture *f = *state;
     static const struct {
@@ -294,7 +294,7 @@ static void a_moved_object_keeps_its_encryption(void **state)
          "aws:kms", "own", "true"},
         {SSE ": aws:kms\r\n" SSE "-aws-kms-key-id: own\r\n", "aws:kms", "own", "false"},
         {SSE ": aws:kms:dsse\r\n" SSE "-aws-kms-key-id: own\r\n", "aws:kms:dsse", "own", ""},
-        {SSE ": AES256\r\n", "AES256", "", ""},
+        {SSE ": AES256\r\n", "aws:kms", "of-the-profile", ""},
         {"", "aws:kms", "of-the-profile", ""},
     };
     f->tuning.copy_bytes_min = 16 << 10;
@@ -866,7 +866,7 @@ int main(void)
         TEST(composing_survives_every_fault),
         TEST(classes_change_in_place),
         TEST(two_layers_of_encryption_are_asked_for),
-        TEST(a_moved_object_keeps_its_encryption),
+        TEST(a_moved_object_keeps_all_but_a_weaker_encryption),
         TEST(parts_are_equal_where_they_must_be),
         TEST(the_requester_agrees_to_pay),
         TEST(providers_are_known_by_their_hosts),

@@ -8,6 +8,7 @@
  *
  * For a client that may only append, the signature of a write also covers `If-None-Match: *`. So
  * the store refuses the request if the file exists, and also if the client leaves the header out.
+ * In the same way, the signature for a new file covers the warehouse's encryption.
  */
 #include "base/hex.h"
 #include "io/net/digest.h"
@@ -17,7 +18,10 @@
 
 #include <stdio.h>
 
-enum { HEADERS_MAX = 48, ANSWER_MAX = 64 << 10, SIGNED_EXTRA = 6 };
+enum { HEADERS_MAX = 48, ANSWER_MAX = 64 << 10, SIGNED_EXTRA = 8 };
+
+#define SSE_HEADER "x-amz-server-side-encryption"
+#define SSE_KEY_HEADER SSE_HEADER "-aws-kms-key-id"
 
 struct signing {
     struct api_call *call;
@@ -30,6 +34,7 @@ struct signing {
     size_t covered_count;
     struct str payload_hash;
     struct str if_none_match; /* empty: the client may replace files */
+    struct str sse, sse_key;  /* empty: no such header is added */
     struct str authorization;
     char date[SIGV4_DATE_SIZE];
 };
@@ -128,6 +133,28 @@ static struct str added_payer(const struct signing *signing)
     return signing->place.profile.requester_pays && is_missing ? STR("requester") : STR("");
 }
 
+/* A header that the client has sent already cannot be replaced: some clients would send both. */
+static status demand(struct signing *signing, const char *name, struct str wanted, struct str *out)
+{
+    struct str sent = given(signing, name);
+    *out = sent.size == 0 ? wanted : STR("");
+    if (wanted.size == 0 || sent.size == 0 || str_eq(sent, wanted))
+        return OK;
+    return FAIL(&signing->call->diag, DENIED,
+                "the warehouse %.*s encrypts its files with %s: %.*s, and this request asks for "
+                "another encryption. Remove that setting from the client",
+                STR_ARG(signing->place.warehouse.name), name, STR_ARG(wanted));
+}
+
+static status choose_encryption(struct signing *signing)
+{
+    const struct storage_profile *profile = &signing->place.profile;
+    if (!signing->allowed.begins)
+        return OK;
+    TRY(demand(signing, SSE_HEADER, storage_sse_name(profile->sse), &signing->sse));
+    return demand(signing, SSE_KEY_HEADER, profile->kms_key_id, &signing->sse_key);
+}
+
 static void choose_headers(struct signing *signing)
 {
     struct str token = signing->place.profile.session_token;
@@ -140,6 +167,10 @@ static void choose_headers(struct signing *signing)
         cover(signing, STR("x-amz-request-payer"), added_payer(signing));
     if (signing->if_none_match.size > 0)
         cover(signing, STR("if-none-match"), signing->if_none_match);
+    if (signing->sse.size > 0)
+        cover(signing, STR(SSE_HEADER), signing->sse);
+    if (signing->sse_key.size > 0)
+        cover(signing, STR(SSE_KEY_HEADER), signing->sse_key);
     for (size_t i = 0; i < signing->given_count; i++) {
         struct str name = signing->given[i].name;
         bool ours = str_eq_nocase(name, STR("x-amz-date")) ||
@@ -176,6 +207,7 @@ static status sign(struct signing *signing)
     TRY(borrow_role(signing));
     sigv4_date(now_s, signing->date);
     TRY(choose_hash(signing));
+    TRY(choose_encryption(signing));
     choose_headers(signing);
     const struct sigv4_key key = {.dialect = SIGV4_AWS,
                                   .access_key_id = profile->access_key_id,
@@ -220,6 +252,8 @@ static status write_answer(struct signing *signing)
     new_header(&w, signing, "x-amz-security-token", signing->place.profile.session_token);
     new_header(&w, signing, "x-amz-request-payer", added_payer(signing));
     new_header(&w, signing, "if-none-match", signing->if_none_match);
+    new_header(&w, signing, SSE_HEADER, signing->sse);
+    new_header(&w, signing, SSE_KEY_HEADER, signing->sse_key);
     jw_end(&w);
     jw_end(&w);
     TRY(buf_finish(&buf, "a signed request", &call->diag));

@@ -516,6 +516,8 @@ status sign_check(const struct sign_place *place, const struct sign_wanted *want
         .deletes = shape->scope == ON_DELETE ||
                    (str_is(wanted->method, "DELETE") && shape->required[0] == NULL),
         .replaces = str_is(wanted->method, is_upload ? "POST" : "PUT"),
+        .begins = !is_upload && shape->scope == ON_OBJECT &&
+                  (str_is(wanted->method, "PUT") || str_is(wanted->method, "POST")),
         .has_body = shape->scope == ON_DELETE};
     return OK;
 }

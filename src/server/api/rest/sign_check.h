@@ -40,6 +40,7 @@ struct sign_allowed {
     bool reads;    /* changes nothing, so its signature may be used again */
     bool deletes;  /* files; giving up an upload does not count */
     bool replaces; /* a file, if one has this name */
+    bool begins;   /* a file, so it says how that is encrypted */
     bool has_body; /* the signature must cover `body` */
 };
 /* DENIED with the reason; INVALID: no URI. The texts are borrowed from `wanted`. */

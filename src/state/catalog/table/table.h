@@ -434,8 +434,6 @@ status table__read_extra(struct table_edit *edit, const struct json *metadata);
 
 /* --- table_load.c --- */
 
-/* The member "config" that every client gets with a table; empty: it has no settings. */
-struct str table__client_settings(const struct catalog_warehouse *warehouse);
 /* The answer for a table whose header has been read. */
 status table__respond_header(struct catalog_context *context, const struct catalog__place *place,
                              uint64_t id, const struct table_header *header, bool with_config,

@@ -10,6 +10,7 @@
 #include "state/catalog/claims/claims.h"
 #include "state/catalog/delta/delta_internal.h"
 #include "state/catalog/stream.h"
+#include "state/catalog/table/client_settings.h"
 #include "state/catalog/table/table.h"
 
 enum { STAGED_CHUNK = 64 << 10, DOCUMENT_MAX = 64 << 20 };
@@ -217,10 +218,9 @@ static status stage(struct catalog_context *context, const struct catalog__place
     TRY(table__build_rows(edit));
     ASSERT(edit->id == 0 && edit->now.metadata_location.size == 0); /* it has no version */
     TRY(table__header_put(edit));
-    struct catalog_response response = {.body = CATALOG_BODY_TABLE,
-                                        .warehouse = place->warehouse.id,
-                                        .with_config = true,
-                                        .access = table__client_settings(&place->warehouse)};
+    struct catalog_response response = {
+        .body = CATALOG_BODY_TABLE, .warehouse = place->warehouse.id, .with_config = true};
+    TRY(client_settings_text(context, &place->warehouse, &response.access));
     TRY(collect_document(&scratch, &response, &out->json));
     TRY(table__metadata_folder(edit, &out->metadata_folder));
     TRY(claims__reserve(context, &place->warehouse, edit->now.location));

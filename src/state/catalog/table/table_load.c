@@ -8,20 +8,14 @@
  * load reads one row.
  */
 #include "state/catalog/delta/delta_internal.h"
-
-/* Iceberg's Java library has such a setting only for S3. It holds for a client's own keys too. */
-struct str table__client_settings(const struct catalog_warehouse *warehouse)
-{
-    bool is_told = !warehouse->engines_delete && str_starts(warehouse->location, STR("s3"));
-    return is_told ? STR("\"config\":{\"s3.delete-enabled\":\"false\"}") : STR("");
-}
+#include "state/catalog/table/client_settings.h"
 
 status table__respond_header(struct catalog_context *context, const struct catalog__place *place,
                              uint64_t id, const struct table_header *header, bool with_config,
                              bool refs_only, struct catalog_response *out)
 {
     struct str etag, tagged = header->metadata_location;
-    out->access = table__client_settings(&place->warehouse);
+    TRY(client_settings_text(context, &place->warehouse, &out->access));
     if (out->access.size > 0)
         TRY(TEXT_PRINTF(context->arena, tagged, context->diag, "%.*s%.*s",
                         STR_ARG(header->metadata_location), STR_ARG(out->access)));

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * client_settings.h - the settings that every client gets with a table, whatever keys it uses.
+ */
+#include "state/catalog/catalog.h"
+
+/* Writes them as members of an open object. */
+void client_settings_write(struct json_writer *w, const struct catalog_warehouse *warehouse,
+                           bool may_delete);
+/* The whole member "config" of an answer, in the arena. Empty: there are no settings. NOMEM. */
+status client_settings_text(struct catalog_context *context,
+                            const struct catalog_warehouse *warehouse, struct str *out);
