@@ -19,6 +19,9 @@
  * K7  Credentials do not delete, unless the warehouse lets engines delete. A worker takes back the
  *     files of its failed attempts, so it may ask for more. That needs `work` on the server, which
  *     is trusted to name a table's orphans anyway. No engine asks so, whoever its user is.
+ * K8  A caller that may not read still gets the table, since clients ask for credentials also to
+ *     show a schema. Its answer names the warehouse's endpoint, or the client would try the cloud's
+ *     own. It also sends the client back here for each file, and that request is refused.
  */
 #include "base/condition.h"
 #include "base/hex.h"
@@ -28,6 +31,7 @@
 #include "server/api/rest/call.h"
 #include "server/api/rest/vend.h"
 #include "state/catalog/hive/hive.h"
+#include "state/catalog/table/client_settings.h"
 
 #include <inttypes.h>
 
@@ -63,7 +67,7 @@ bool call__wants_access(const struct api_call *call)
     bool asks = op == CATALOG_TABLE_CREDENTIALS ||
                 (call->delegation != 0 && (op == CATALOG_TABLE_LOAD || op == CATALOG_TABLE_CREATE ||
                                            op == CATALOG_TABLE_REGISTER));
-    return asks && is_ok(call->result) && (call->access.on_table & PRIVILEGE_READ) != 0 &&
+    return asks && is_ok(call->result) && call->access.on_table != 0 &&
            call->response.body != CATALOG_BODY_NONE &&
            storage_kind_of(call->response.table_location, &kind) &&
            (op == CATALOG_TABLE_CREDENTIALS || kind != STORAGE_FILE);
@@ -200,7 +204,7 @@ static struct str endpoint_of(struct api_call *call, const struct table_place *p
     return buf.failed == STATUS_OK ? buf_view(&buf) : STR("");
 }
 
-/* These settings replace those that the catalog gives to every client (table_load.c). */
+/* These settings replace those that the catalog gives to every client (client_settings.c). */
 static void write_s3_settings(struct json_writer *w, const struct table_place *place)
 {
     const struct storage_profile *profile = &place->profile;
@@ -212,8 +216,7 @@ static void write_s3_settings(struct json_writer *w, const struct table_place *p
         jw_put_nonempty(w, "s3.path-style-access", STR("true"));
     if (profile->requester_pays) /* for tarn's workers: Iceberg's libraries have no such property */
         jw_put_nonempty(w, "s3.requester-pays", STR("true"));
-    if (!place->may_delete)
-        jw_put_nonempty(w, "s3.delete-enabled", STR("false"));
+    client_settings_write(w, &place->warehouse, place->may_delete);
 }
 
 static void write_s3(struct json_writer *w, const struct table_place *place,
@@ -292,17 +295,33 @@ static void write_storage_credentials(struct json_writer *w, struct api_call *ca
 }
 
 /* The newest clients find the address themselves, older ones need these settings. */
-static void write_signing(struct json_writer *w, struct api_call *call,
-                          const struct table_place *place)
+static void write_signer(struct json_writer *w, struct api_call *call,
+                         const struct table_place *place)
 {
     struct str endpoint = endpoint_of(call, place, "sign");
-    jw_put_object(w, "config");
     write_s3_settings(w, place);
     jw_put_nonempty(w, "s3.remote-signing-enabled", STR("true"));
     jw_put_nonempty(w, "s3.signer", STR("S3V4RestSigner"));
     jw_put_nonempty(w, "s3.signer.endpoint", endpoint);
     jw_put_nonempty(w, "signer.endpoint", endpoint);
-    jw_end(w);
+}
+
+/* K8. PyIceberg's usual file system cannot have requests signed. As an anonymous client, it at
+ * least does not look for other credentials. */
+static void write_refusal(struct json_writer *w, struct api_call *call,
+                          const struct table_place *place, struct str why)
+{
+    const struct vend_credentials none = {STR(""), STR(""), STR(""), 0};
+    struct str endpoint = endpoint_of(call, place, "credentials");
+    jw_put_str(w, "tarn.access-denied", why);
+    if (place->profile.kind == STORAGE_GCS) {
+        write_gcs(w, place, &none, STR(""), endpoint);
+    } else if (place->profile.kind == STORAGE_ADLS) {
+        write_adls(w, call->exchange->arena, place, &none, STR(""), endpoint);
+    } else {
+        write_signer(w, call, place);
+        jw_put_str(w, "s3.anonymous", STR("true"));
+    }
 }
 
 /* --- granting --- */
@@ -378,9 +397,33 @@ static bool gives_keys(const struct api_call *call, const struct table_place *pl
             call->access.writes_warehouse);
 }
 
+static bool may_read(const struct api_call *call)
+{
+    return (call->access.on_table & PRIVILEGE_READ) != 0;
+}
+
+/* Counts and logs that a caller without `read` has asked for credentials. */
+static status refuse(struct api_call *call, struct diag *diag)
+{
+    const struct access_context access = {.catalog.diag = diag,
+                                          .caller = call->exchange->caller,
+                                          .rule = access_rule(RULE_TABLE_CREDENTIALS),
+                                          .user = call->request.user,
+                                          .was_refused = true};
+    status refusal = FAIL(diag, DENIED,
+                          "%.*s lacks the privilege read on the table at %.*s, so it gets no "
+                          "credentials for its files. `tarn explain` shows the grants that decide",
+                          STR_ARG(str_cut(call->request.user, 128)),
+                          STR_ARG(str_cut(call->response.table_location, 200)));
+    checking_report_read(&call->api->checking, &access, refusal);
+    return refusal;
+}
+
 status call__table_keys(struct api_call *call, const struct table_place *place,
                         struct vend_credentials *out, bool *out_gives)
 {
+    if (!may_read(call) && place->profile.kind != STORAGE_FILE)
+        return refuse(call, &call->diag);
     *out_gives = gives_keys(call, place);
     return *out_gives ? get_keys(call, place, out) : OK;
 }
@@ -396,13 +439,21 @@ static status write_access(struct api_call *call, const struct table_place *plac
     buf_init(&buf, call->exchange->arena, ACCESS_TEXT_MAX);
     json_writer_init(&w, &buf);
     jw_object(&w);
-    if ((call->delegation & DELEGATE_VENDED) != 0 && gives_keys(call, place)) {
+    if (!may_read(call)) {
+        struct diag why = {.count = 0};
+        status refusal = refuse(call, &why);
+        jw_put_object(&w, "config");
+        write_refusal(&w, call, place, str_from(diag_message(&why, refusal.code)));
+        jw_end(&w);
+    } else if ((call->delegation & DELEGATE_VENDED) != 0 && gives_keys(call, place)) {
         TRY(get_keys(call, place, &keys));
         jw_key(&w, "config");
         write_keys(&w, call, place, &keys);
         write_storage_credentials(&w, call, place, &keys);
     } else if ((call->delegation & DELEGATE_SIGNING) != 0 && may_sign) {
-        write_signing(&w, call, place);
+        jw_put_object(&w, "config");
+        write_signer(&w, call, place);
+        jw_end(&w);
     } else {
         return OK;
     }

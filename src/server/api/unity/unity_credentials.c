@@ -54,8 +54,7 @@ static status get_keys(struct unity_call *self, struct keys *out)
         TRY(allow_tidying(self, &place));
     if (self->is_for_path && place.profile.kind == STORAGE_S3 && !place.is_shared)
         TRY(need_no_file(call, &place));
-    if ((call->access.on_table & PRIVILEGE_READ) != 0)
-        TRY(call__table_keys(call, &place, &out->keys, &gives));
+    TRY(call__table_keys(call, &place, &out->keys, &gives));
     out->kind = gives ? place.profile.kind : STORAGE_FILE;
     return OK;
 }
