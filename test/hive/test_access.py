@@ -193,3 +193,27 @@ def test_a_certificate_is_the_user():
         with socket.create_connection(("127.0.0.1", lake.hive_port), timeout=20) as plain:
             plain.sendall(b"\x80\x01\x00\x01\x00\x00\x00\x11get_all_databases\0\0\0\1\0")
             assert plain.recv(1 << 16).startswith(b"HTTP/1.1 400")  # it says to use TLS
+
+
+def test_passwords_are_hidden_from_those_who_only_describe():
+    url = "jdbc:postgresql://db.example.org/shop?user=etl&password=planted"
+    with door.started(is_production=True) as lake:
+        hive = door.client(lake.hive_port)
+        hive.create_database(t.Database("ns", parameters={"url": url}))
+        for name in "readable", "secret", "third":
+            entry = door.table(name, EXTERNAL="TRUE", url=url)
+            entry.sd.serdeInfo.parameters.update(url=url, password="planted")
+            hive.create_table(entry)
+        visitor = lake.user("visitor")
+        lake.admin.tarn("grant", "describe", "on", "namespace", "ns", "to", "visitor")
+        lake.admin.tarn("grant", "read", "on", "table", "ns.readable", "to", "visitor")
+        guest = door.over_http(lake.uri, visitor.token)
+        names = guest.get_all_tables("ns")
+        assert names == ["readable", "secret", "third"]
+        readable, *others = guest.get_table_objects_by_name("ns", names)
+        assert readable.sd.serdeInfo.parameters["password"] == "planted"
+        for seen in (*others, door.get(guest, "secret"), guest.get_database("ns"),
+                     visitor.tarn("table", "get", "ns.secret", "-o", "json")):
+            assert "user=etl&password=*******" in str(seen) and "planted" not in str(seen), seen
+        assert guest.get_table_names_by_filter(
+            "ns", 'hive_filter_field_params__url like ".*planted"', -1) == ["readable"]

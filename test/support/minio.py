@@ -21,6 +21,7 @@ from node import Process, free_ports, http_status
 
 PROGRAM = runner.ROOT / "build/minio/bin/minio"
 KEY, SECRET, REGION = "owner", "secret-of-the-store", "us-east-1"
+KMS_KEY = "lake-key"  # used only for the objects that ask for it
 ROLE = "arn:aws:iam::123456789012:role/lake"
 # It has a list and a single text, for MinIO has a decoder for each.
 FIRST_POLICY = {"Version": "2012-10-17", "Statement": [
@@ -53,7 +54,7 @@ class Server:
             "HOME": folder, "MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET,
             "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CALLHOME_ENABLE": "off",
             "MINIO_CI_CD": "1", "MINIO_API_ODIRECT": "off", "MINIO_SCANNER_SPEED": "slowest",
-            "GOGC": "400"}
+            "MINIO_KMS_SECRET_KEY": f"{KMS_KEY}:{'A' * 43}=", "GOGC": "400"}
         self.process.launch()
         atexit.register(self.process.kill)
         self.process.wait_until(lambda: http_status(port, "/minio/health/cluster") == 200)

@@ -409,6 +409,7 @@ static status check_operation(struct check *check)
         TRY(check_path(check, &object));
         return access_check_location(check->access, &object,
                                      json_get(json_get(request->body, "updates"), "location"));
+    case CATALOG_NAMESPACE_LOAD: TRY(check_path(check, &object)); return note_files(check, &object);
     case CATALOG_TABLE_LOAD:
     case CATALOG_TABLE_CREDENTIALS:
     case CATALOG_TABLE_SIGN:

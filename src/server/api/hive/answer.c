@@ -7,6 +7,7 @@
  * A2  An unknown outcome is a MetaException, after which Iceberg's clients look at the table.
  */
 #include "server/api/hive/hive_call.h"
+#include "server/api/passwords.h"
 
 enum { ANSWER_BYTES_MAX = 256 << 20 };
 enum { UNKNOWN_METHOD = 1, INTERNAL_ERROR = 6, INVALID_PROTOCOL = 9 }; /* TApplicationException */
@@ -93,6 +94,15 @@ static struct str failure(struct hive_call *self, status result)
                      text);
 }
 
+static void hide_passwords(struct hive_call *self)
+{
+    struct hive_message answer;
+
+    if (self->hides_passwords && self->out.failed == STATUS_OK &&
+        hive_message_read(buf_view(&self->out), &answer))
+        passwords_hide_in_thrift(&self->out, answer.body);
+}
+
 void hive__answer(struct hive_call *self, status result)
 {
     struct http_response response = {200, STR("application/x-thrift")};
@@ -101,6 +111,7 @@ void hive__answer(struct hive_call *self, status result)
         if (self->result != 0)
             hive_put_end(&self->out);
         hive_message_end(&self->out, &self->message);
+        hide_passwords(self);
         result = self->out.failed != STATUS_TOO_LARGE
                      ? buf_finish(&self->out, "the answer", self->diag)
                      : FAIL(self->diag, TOO_LARGE,

@@ -4,6 +4,8 @@
  */
 #include "server/api/hive/hive_call.h"
 
+#include "server/api/passwords.h"
+
 struct buf hive__buf(struct hive_call *self)
 {
     struct buf buf;
@@ -99,12 +101,16 @@ struct catalog_request hive__request(struct hive_call *self, enum catalog_op op)
 status hive__check(struct hive_call *self, struct catalog_request *request)
 {
     const struct checking *checking = &self->call.api->checking;
+    bool is_load = request->op == CATALOG_TABLE_LOAD || request->op == CATALOG_VIEW_LOAD ||
+                   request->op == CATALOG_NAMESPACE_LOAD;
     struct access_outcome outcome;
     status result = checking_begin(checking, self->call.exchange, self->snapshot,
                                    access_rule_of(request->op), self->diag, &self->access);
 
     if (is_ok(result))
         result = access_check_request(&self->access, request, false, &outcome);
+    if (is_ok(result))
+        self->hides_passwords = is_load && !passwords_are_shown(outcome.on_table);
     if (!catalog_op_mutates(request->op))
         checking_report_read(checking, &self->access, result);
     return result;

@@ -70,6 +70,7 @@ struct hive_call {
     char thrown; /* the exception of a failure; 0: its status decides */
     bool may_block, must_block;
     bool may_repeat, has_written;
+    bool hides_passwords; /* The caller may only describe the object that was checked last. */
     struct pool_job job;
     pthread_mutex_t lock;
     pthread_cond_t wake;

@@ -3,6 +3,7 @@
  * tables_read.c - tables and views as Hive's clients expect them, and their lists.
  */
 #include "server/api/hive/hive_call.h"
+#include "server/api/passwords.h"
 #include "server/api/published.h"
 #include "server/background/meter/loads.h"
 #include "state/catalog/followed/behind.h"
@@ -283,6 +284,10 @@ static status take_inside(struct hive_call *self, struct listing *listing)
     TRY(found);
     TRY(hive__write_table(self, listing->awaits_files, &bytes));
     TRY(buf_finish(&bytes, "a table", self->diag));
+    /* Each table of a list has its own privileges, and a filter must not test a hidden value. */
+    if (self->hides_passwords)
+        passwords_hide_in_thrift(&bytes, hive_struct_of(buf_view(&bytes)));
+    self->hides_passwords = false;
     return listing->take(self, listing, hive_struct_of(buf_view(&bytes)));
 }
 

@@ -271,6 +271,7 @@ static status open_body(struct api_call *call, struct http_response *response,
 {
     enum http_coding coding =
         http_coding_choose(http_header_get(call->exchange, "accept-encoding"));
+    TRY(call__hide_passwords(call));
     if (call->response.body == CATALOG_BODY_JSON)
         TRY(open_text(call, coding));
     else

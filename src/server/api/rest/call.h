@@ -147,6 +147,10 @@ struct command call__settle_command(struct api_call *call);
 /* After the catalog has answered: limits the caller to reading, and gives it the pinned prefix. */
 status call__finish_past(struct api_call *call);
 
+/* hide.c: after a read, hides the passwords in an answer for a caller that may not see them. The
+ * body is a complete text afterwards if it had any. */
+status call__hide_passwords(struct api_call *call);
+
 /* own_file.c: DENIED: access control holds, and the canonical file lies outside the folders that
  * belong to the table alone. */
 status call__check_own_file(const struct api_call *call, const struct catalog_warehouse *warehouse,
@@ -219,7 +223,8 @@ struct table_place {
  * storage profile. In the arena. */
 status call__open_table_place(struct api_call *call, struct table_place *out);
 
-/* credentials.c: the caller's keys for the place. *out_gives is false if it gets none. */
+/* credentials.c: the caller's keys for the place. *out_gives is false if it gets none.
+ * DENIED: the place is in an object store, and the caller may not read. */
 status call__table_keys(struct api_call *call, const struct table_place *place,
                         struct vend_credentials *out, bool *out_gives);
 /* credentials.c, without blocking: the modes of an X-Iceberg-Access-Delegation header. */
