@@ -283,3 +283,22 @@ def test_logins_at_a_provider_that_must_fail(group: Group) -> None:
         ann.get(address("login/begin", name="other"), 404)
     ann.get(address("login/begin", name="corp"), 503)
     ann.get(address("")).shows("identity provider corp")
+
+
+def test_a_revocation_takes_one_grant_and_no_last_administrator(group: Group) -> None:
+    admin = showcase.guarded(group)
+    admin.post("/v1/lake/namespaces", {"namespace": ["shop"]})
+    admin.user("ann", ("read", ON_SHOP))
+    temporary = {"action": "grant", "subject": "ann", "privileges": ["read"], "on": ON_SHOP,
+                 "condition": {"until": "2099-01-01T00:00:00Z"}}
+    admin.post(MANAGE + "/access/changes", {"changes": [temporary]})
+    visitor, page = admin.visitor(), address("grants", subject="ann")
+    links = [html.unescape(link) for link in
+             re.findall(r'href="([^"]*kind=revoke[^"]*)"', visitor.get(page).source)]
+    (link,) = (link for link in links if "2099" in link)
+    visitor.get(link).shows("2099", "Other grants and forbids stay")
+    visitor.act(link)
+    left = visitor.get(page)
+    expect("Revoke" in left.links and "2099" not in left.text, left.text)
+    own = visitor.get(address("grants", subject="admin", text="server")).links["Revoke"]
+    visitor.act(own, 400).shows("lock out the last administrator")

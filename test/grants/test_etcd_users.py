@@ -10,7 +10,7 @@ import types
 from typing import Any, Callable
 
 from gateway import BAD_TOKEN, DENIED, NO_TOKEN, Gateway, b64, keys
-from lab import MANAGE, ROOT, SERVER, Client, Lab, Skip, change, initialize, nodes
+from lab import MANAGE, ORDERS, ROOT, SERVER, Client, Lab, Skip, change, initialize, nodes
 from secured import MUTUAL, site_of
 from test_audit import check_chain
 from trio import Trio
@@ -33,6 +33,13 @@ def claim(port: int) -> Gateway:
     anybody.ok("auth/user/grant", user="root", role="root")
     anybody.ok("auth/enable")
     return login(port, "root")
+
+
+def promote(lab: Lab) -> Client:
+    """The owner of the node makes etcd's root an administrator too."""
+    admin = initialize(lab.node.port, lab.node.data)
+    admin.grant("role:root", "own", SERVER)
+    return admin
 
 
 def add(root: Gateway, name: str, *permissions: tuple[str, str, str]) -> Gateway:
@@ -199,6 +206,7 @@ def test_both_faces(lab: Lab) -> None:
     root = claim(lab.start().port)
     app = add(root, "app", ("READWRITE", "/app/", "/app0"), ("READ", "/one", ""),
               ("WRITE", "a.", "c \xff"))
+    promote(lab)
     admin, token = Client(root.port, root.token), root.token
     for words in ("write on keys /app/x", "read on key /one", "modify on range a%2E..c%20%FF"):
         assert "role:app" in tarn(lab, token, "who-can", *words.split()), words
@@ -295,17 +303,46 @@ def test_no_way_around_the_first_token(lab: Lab) -> None:
     for path in ("user/add", "role/add", "enable"):
         assert anybody.error(f"auth/{path}", name="root") == NO_TOKEN
 
-    first = pathlib.Path(lab.start().data, "bootstrap.token").read_text().strip()
-    claim(lab.node.port)
-    Client(lab.node.port, first).gets(401, "POST", MANAGE + "/access/init", {})
+
+def test_root_gets_nothing_of_the_catalog(lab: Lab) -> None:
+    anybody = Client(lab.start().port)
+    anybody.namespace("shop")
+    anybody.table("shop.orders")
+    root = claim(anybody.port)
+    app, as_root = add(root, "admin", ("READ", "k", "")), Client(root.port, root.token)
+    assert root.ok("auth/user/list")["users"] == ["admin", "root"]
+
+    def check_root() -> None:
+        anybody.gets(401, "GET", ORDERS)
+        as_root.gets(404, "GET", ORDERS)
+        as_root.gets(403, "POST", MANAGE + "/access/tokens", {"user": "owner"})
+        as_root.gets(403, "POST", MANAGE + "/access/changes",
+                     {"changes": [change("grant", "root", "read", SERVER)]})
+        root.ok("kv/put", key="k")
+        root.ok("maintenance/defragment")
+        app.ok("kv/range", key="k")
+    check_root()
+    assert anybody.ok("GET", MANAGE + "/access") == {"enabled": True, "initialized": False}
+
+    first = Client(root.port, pathlib.Path(lab.node.data, "bootstrap.token").read_text().strip())
+    assert b"--name" in first.gets(400, "POST", MANAGE + "/access/init", {}).body
+    owner = initialize(root.port, lab.node.data, "owner")
+    first.gets(401, "POST", MANAGE + "/access/init", {"name": "second"})
+    owner.ok("GET", ORDERS)
+    check_root()
+    for path, message in (("user/add", {"name": "owner", "password": SECRET}), ("disable", {}),
+                          ("user/grant", {"user": "admin", "role": "root"})):
+        assert root.error(f"auth/{path}", **message) == DENIED, path
+    owner.grant("role:root", "grant", SERVER)
+    root.ok("auth/user/add", name="more", password=SECRET)
 
 
 def test_passwords(lab: Lab) -> None:
     root = claim(lab.start("--log-level", "debug").port)
     app, anybody = add(root, "app", ("READ", "k", "")), Gateway(root.port)
-    admin = Client(root.port, root.token)
+    admin = promote(lab)
     assert login(root.port, "app").token == app.token != root.token
-    assert len(admin.ok("GET", MANAGE + "/access/tokens")["tokens"]) == 2
+    assert len(admin.ok("GET", MANAGE + "/access/tokens")["tokens"]) == 3
     root.ok("auth/user/changepw", name="app", password=SECRET)
     assert app.error("kv/range", key="k") == BAD_TOKEN
     app, other = login(root.port, "app"), Gateway(root.port, admin.user("app", "own", SERVER).token)

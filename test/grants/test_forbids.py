@@ -169,7 +169,9 @@ def test_subjects_that_are_mistakes(lab: Lab) -> None:
                     member("analysts", subject)):
             assert said.encode() in admin.gets(400, "POST", CHANGES, {"changes": [one]}).body, one
             admin.ok("POST", CHANGES, {"changes": [one], "as-written": True, "dry-run": True})
-    for subject, said in (("alcie", "would stop nobody"), ("everyone", "would stop you")):
+    admin.user("deputy", "own")
+    for subject, said in (("alcie", "would stop nobody"), ("admin", "would stop you"),
+                          ("everyone", "would lock out the last administrator")):
         stop = {"changes": [change("forbid", subject, "all", SERVER)]}
         assert said.encode() in admin.gets(400, "POST", CHANGES, stop).body
     admin.user("analysts")

@@ -52,7 +52,7 @@ static void write_change(struct json_writer *w, const struct change *change)
         jw_put_bool(w, "grant-option", true);
     if (change->action == CHANGE_MANAGE || change->action == CHANGE_UNMANAGE)
         jw_put_bool(w, "managed", change->action == CHANGE_MANAGE);
-    if (!condition_is_empty(&statement->condition)) {
+    if (change->is_unconditional || !condition_is_empty(&statement->condition)) {
         jw_key(w, "condition");
         condition_write(w, &statement->condition);
     }
@@ -106,6 +106,8 @@ static struct str object_text(struct arena *arena, const struct change *changes,
                        i + 1 < count ? ", " : " ");
         buf_printf(&text, "%s%srole %.*s", link, link[0] != 0 ? " " : "", STR_ARG(changes[0].role));
     }
+    if (changes[0].is_unconditional)
+        buf_str(&text, STR(" --unconditional"));
     if (flags.size > 0)
         buf_printf(&text, " %.*s", STR_ARG(flags));
     return arena_copy(arena, buf_view(&text));

@@ -23,6 +23,7 @@ struct change {
     enum change_action action;
     struct statement statement; /* the parts that the action has; the others are empty */
     struct str role;            /* without "role:" */
+    bool is_unconditional;      /* a revocation leaves the statements that have a condition */
     size_t line;                /* of the file that asks for the change, or 0 */
 };
 

@@ -38,17 +38,24 @@ static status read_change(struct cli *cli, struct scope *on, struct change *chan
     statement->subject = statement_subject(cli->arena, str_from(args->words[link + 1]));
     statement->has_option = args_has(args, "grant-option");
     statement->is_forbid = change->action == CHANGE_FORBID || change->action == CHANGE_UNFORBID;
-    if (strcmp(args->words[0], "all") != 0) {
-        TRY(statement_parse_privileges(str_from(args->words[0]), diag, &statement->privileges));
-        return read_condition(cli, diag, &statement->condition);
-    }
+    change->is_unconditional = args_has(args, "unconditional");
+    TRY(read_condition(cli, diag, &statement->condition));
+    bool has_condition = !condition_is_empty(&statement->condition);
+    if (change->is_unconditional && has_condition)
+        return FAIL(diag, USAGE, "give either --unconditional or a condition, but not both");
+    if (strcmp(args->words[0], "all") != 0)
+        return statement_parse_privileges(str_from(args->words[0]), diag, &statement->privileges);
     if (change->action == CHANGE_REVOKE) {
         change->action = CHANGE_REVOKE_ALL;
+        if (has_condition || change->is_unconditional || statement->has_option)
+            return FAIL(diag, USAGE,
+                        "`all` revokes every grant, whatever its condition. To revoke one grant, "
+                        "name its privileges");
         return OK;
     }
     if (statement->is_forbid) {
         statement->privileges = statement_all_privileges(on);
-        return read_condition(cli, diag, &statement->condition);
+        return OK;
     }
     status failed = FAIL(diag, USAGE, "`all` is only for forbidding and revoking");
     (void)FAIL(diag, USAGE, "name the privileges; `own` includes all of them");

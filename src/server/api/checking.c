@@ -4,6 +4,10 @@
  */
 #include "server/api/checking.h"
 
+#include "state/access/administrators.h"
+
+enum { SCAN_BYTES_MAX = 1 << 20 };
+
 void checking_tend(struct checking *checking)
 {
     struct kv_snapshot *snapshot = NULL;
@@ -12,6 +16,13 @@ void checking_tend(struct checking *checking)
     if (!is_ok(node_read_applied(checking->node, NULL, &snapshot)))
         return;
     status result = access_switch_read(&snapshot->reader, NULL, &is_on, &is_initialized);
+    /* etcd's `auth enable` stores the switch too, but makes no administrator. */
+    if (is_ok(result) && is_initialized && !atomic_load(&checking->is_initialized)) {
+        struct arena arena;
+        arena_init(&arena, allocator_heap(), SCAN_BYTES_MAX);
+        result = access_is_administered(&snapshot->reader, &arena, NULL, &is_initialized);
+        arena_deinit(&arena);
+    }
     kv_snapshot_close(snapshot);
     if (!is_ok(result))
         return;

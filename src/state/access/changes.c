@@ -3,6 +3,7 @@
  * changes.c - a request that changes roles and grants: reads each change, checks that the caller
  * may make it, and makes it.
  */
+#include "state/access/administrators.h"
 #include "state/access/manage.h"
 #include "state/access/rows.h"
 
@@ -132,6 +133,13 @@ static status check_inherited(struct access_context *access, const struct access
                 "privilege grant on the namespace or warehouse above");
 }
 
+/* A revocation that names a condition or the grant option leaves the other statements. */
+static unsigned parts_named(const struct change *change)
+{
+    return (json_is_null(json_get(change->json, "condition")) ? 0U : SAME_CONDITION) |
+           (json_is_null(json_get(change->json, "grant-option")) ? 0U : SAME_OPTION);
+}
+
 static status change_statement(struct access_context *access, const struct change *change)
 {
     struct access_object object;
@@ -149,7 +157,8 @@ static status change_statement(struct access_context *access, const struct chang
     if (!is_allowed && !change->adds && change->forbids)
         TRY(check_inherited(access, &object, subject, &statement));
     if (!change->adds)
-        return access__grants_remove(access, &object, subject, &statement);
+        return access__grants_remove_same(access, &object, subject, &statement,
+                                          parts_named(change));
     TRY(access_role_must_exist(access, subject));
     TRY(check_meant(access, change, subject));
     return access__grants_add(access, &object, subject, &statement);
@@ -261,7 +270,7 @@ static status revoke_all(struct access_context *access, const struct change *cha
     return access__revoke_all(access, &object, subject);
 }
 
-#define STATEMENT "subject privileges on"
+#define STATEMENT "subject privileges on grant-option condition"
 static const struct action {
     const char *name;
     status (*make)(struct access_context *access, const struct change *change);
@@ -270,10 +279,9 @@ static const struct action {
     bool forbids;
     bool scans;
 } actions[] = {
-    {"grant", change_statement, STATEMENT " grant-option condition", .adds = true},
+    {"grant", change_statement, STATEMENT, .adds = true},
     {"revoke", change_statement, STATEMENT, .adds = false},
-    {"forbid", change_statement, STATEMENT " grant-option condition", .adds = true,
-     .forbids = true},
+    {"forbid", change_statement, STATEMENT, .adds = true, .forbids = true},
     {"unforbid", change_statement, STATEMENT, .forbids = true},
     {"create-role", change_role, "role", .adds = true},
     {"drop-role", change_role, "role", .scans = true},
@@ -334,6 +342,7 @@ static status change_all(struct access_context *access, const struct json *body,
 {
     struct kv_batch *batch = access->catalog.batch;
     const struct json *item = NULL;
+    struct administrators administrators;
     size_t start = kv_batch_mark(batch);
     size_t changed = 0;
     size_t scans = 0;
@@ -344,6 +353,7 @@ static status change_all(struct access_context *access, const struct json *body,
     TRY(json_opt_bool(body, "dry-run", "the request", access->catalog.diag, &is_dry, &found));
     if (json_size(access->changes) > CHANGES_MAX)
         return FAIL(access->catalog.diag, INVALID, "a request has at most %d changes", CHANGES_MAX);
+    TRY(access__administrators_before(access, &administrators));
     for (struct json_iter iter = json_iter(access->changes); json_next(&iter, NULL, &item);) {
         size_t mark = kv_batch_mark(batch);
         status made = change_one(access, item, mistakes, &scans);
@@ -355,6 +365,7 @@ static status change_all(struct access_context *access, const struct json *body,
         changed++;
         TRY(access_find_subjects(access)); /* the caller's own may have changed */
     }
+    TRY(access__administrators_after(access, administrators));
     if (mistakes != NULL)
         TRY(refuse_own_stop(access));
     if (is_dry)

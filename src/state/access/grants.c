@@ -118,8 +118,22 @@ status access__grants_add(struct access_context *access, const struct access_obj
     return edit_store(access, object, subject, &edit);
 }
 
+static bool is_meant(const struct statement *one, const struct statement *named, unsigned same)
+{
+    return one->forbids == named->forbids &&
+           ((same & SAME_OPTION) == 0 || one->has_option == named->has_option) &&
+           ((same & SAME_CONDITION) == 0 || condition_equal(&one->condition, &named->condition));
+}
+
 status access__grants_remove(struct access_context *access, const struct access_object *object,
                              struct str subject, const struct statement *statement)
+{
+    return access__grants_remove_same(access, object, subject, statement, 0);
+}
+
+status access__grants_remove_same(struct access_context *access, const struct access_object *object,
+                                  struct str subject, const struct statement *statement,
+                                  unsigned same)
 {
     struct edit edit;
     size_t kept = 0;
@@ -127,7 +141,7 @@ status access__grants_remove(struct access_context *access, const struct access_
     TRY(edit_open(access, object, subject, &edit));
     for (size_t i = 0; i < edit.count; i++) {
         struct statement one = edit.statements[i];
-        if (one.forbids == statement->forbids) {
+        if (is_meant(&one, statement, same)) {
             has_changed |= (one.privileges & statement->privileges) != 0;
             one.privileges &= ~statement->privileges;
         }

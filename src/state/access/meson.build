@@ -1,4 +1,5 @@
 access_lib = static_library('access',
+  'administrators.c',
   'audit.c', 'begin.c', 'caller.c', 'catalog_check.c', 'changes.c', 'commit_check.c', 'condition.c',
   'copying.c', 'effects.c',
   'decide.c', 'grants.c', 'grants_scan.c', 'key_range.c', 'keys_check.c',

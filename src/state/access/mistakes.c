@@ -52,7 +52,7 @@ static status can_log_in(struct access_context *access, struct mistakes *mistake
     TRY(users__get(access, name, &user, out));
     if (!*out && users->arena == NULL) {
         buf_init(users, access->catalog.arena, SIZE_MAX);
-        TRY(access__token_users(access, users));
+        TRY(access__token_users(access, 0, users));
         if (users->size > 0)
             qsort(users->data, users->size / sizeof(subject), sizeof(subject), by_text);
     }

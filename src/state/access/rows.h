@@ -136,8 +136,9 @@ status access__token_of_password(struct access_context *access, struct str user,
 status access__token_remove(struct access_context *access, struct str hash);
 status access__tokens_remove(struct access_context *access, struct str user);
 
-/* Appends the user of each token to `users`, as a struct str in the arena. */
-status access__token_users(struct access_context *access, struct buf *users);
+/* Appends the user of each token that ends after `after_ms` to `users`, as a struct str in the
+ * arena. */
+status access__token_users(struct access_context *access, uint64_t after_ms, struct buf *users);
 
 /* --- mistakes.c --- */
 
@@ -219,6 +220,11 @@ status access__grants_remove(struct access_context *access, const struct access_
 /* The privileges of the subject's inherited forbids on the object. */
 status access__grants_inherited(struct access_context *access, const struct access_object *object,
                                 struct str subject, uint32_t *out);
+/* The same, but only from those that also share these parts with `statement`. */
+enum { SAME_CONDITION = 1, SAME_OPTION = 2 };
+status access__grants_remove_same(struct access_context *access, const struct access_object *object,
+                                  struct str subject, const struct statement *statement,
+                                  unsigned same);
 /* Calls `visit` for each row of grants on the object and below it; with a subject only for its
  * rows. A managed namespace has a row without subject and statements. `on->exists` is false for an
  * object that was dropped. The arguments are valid during the call. */

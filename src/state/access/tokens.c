@@ -8,7 +8,9 @@
 #include "state/access/tokens.h"
 
 #include "base/hex.h"
+#include "state/access/administrators.h"
 #include "state/access/rows.h"
+#include "state/access/user_rows.h"
 
 #include <inttypes.h>
 
@@ -232,7 +234,10 @@ status access_token_revoke(struct access_context *access, struct str id_text)
         return FAIL(access->catalog.diag, NOT_FOUND,
                     "there is no token with this id; `tarn token ls` shows the ids");
     struct key key = key_of(id);
-    return access__delete(access, &key);
+    struct administrators administrators;
+    TRY(access__administrators_before(access, &administrators));
+    TRY(access__delete(access, &key));
+    return access__administrators_after(access, administrators);
 }
 
 status access__token_of_password(struct access_context *access, struct str user, struct str hash)
@@ -263,23 +268,31 @@ status access__tokens_remove(struct access_context *access, struct str user)
     return access__each(access, &prefix, remove_if_of, &user);
 }
 
-static status collect_user(struct access_context *access, void *users, struct str id,
+struct collecting {
+    uint64_t after_ms;
+    struct buf *users;
+};
+
+static status collect_user(struct access_context *access, void *self, struct str id,
                            struct str value)
 {
+    const struct collecting *collecting = self;
     struct token token;
     (void)id;
     TRY(token_read(value, access->catalog.diag, &token));
+    if (token.expires_ms <= collecting->after_ms)
+        return OK;
     struct str user = arena_copy(access->catalog.arena, token.user);
     if (user.data == NULL)
         return NO_MEMORY(access->catalog.diag);
-    buf_append(users, &user, sizeof(user));
+    buf_append(collecting->users, &user, sizeof(user));
     return OK;
 }
 
-status access__token_users(struct access_context *access, struct buf *users)
+status access__token_users(struct access_context *access, uint64_t after_ms, struct buf *users)
 {
     struct key prefix = key_access(KEY_ACCESS_TOKEN);
-    TRY(access__each(access, &prefix, collect_user, users));
+    TRY(access__each(access, &prefix, collect_user, &(struct collecting){after_ms, users}));
     return buf_finish(users, "the users with tokens", access->catalog.diag);
 }
 
@@ -311,26 +324,46 @@ static status make_administrator(struct access_context *access, struct str user)
     return access__grants_add(access, ACCESS_THE_SERVER, user, &own);
 }
 
+/* Whoever has set the password of such a user would become an administrator too. */
+static status need_unused_name(struct access_context *access, struct str name)
+{
+    struct user user;
+    bool found = false;
+    if (str_starts(name, STR("user:")))
+        name = str_from_pos(name, strlen("user:"));
+    TRY(users__get(access, name, &user, &found));
+    if (!found)
+        return OK;
+    return FAIL(access->catalog.diag, INVALID,
+                "a client of etcd's API has already added a user %.*s, and could log in as the "
+                "administrator. Choose another name with --name",
+                STR_ARG(name));
+}
+
 status access_init(struct access_context *access, const struct json *body,
                    const struct access_new_token *token, struct buf *answer)
 {
     struct diag *diag = access->catalog.diag;
     enum access_proof proof = access->caller->proof;
     struct str name = STR("admin");
-    bool is_on = !access->is_initialized || access->is_on;
+    bool is_recovery = false;
     bool found = false;
-    if (proof != PROOF_RECOVERY && (proof != PROOF_BOOTSTRAP || access->is_initialized))
+    TRY(access_is_administered(access->catalog.view, access->catalog.arena, diag, &is_recovery));
+    bool is_on = !is_recovery || access->is_on;
+    if (proof != PROOF_RECOVERY && (proof != PROOF_BOOTSTRAP || is_recovery))
         return FAIL(
             diag, UNAUTHENTICATED,
             "this request needs the token in the file bootstrap.token of this node's data "
             "folder, which works once; run `tarn auth init --data DIR` on the node's machine");
     TRY(json_opt_str(body, "name", "the request", diag, &name, &found));
-    if (!access->is_initialized) /* a recovery leaves the switch as it is */
+    if (!is_recovery && !access->is_on) /* This request never turns access control off. */
         TRY(json_opt_bool(body, "enabled", "the request", diag, &is_on, &found));
     if (str_find(name, '/') >= 0)
         return FAIL(diag, INVALID, "an administrator cannot be the user of a tenant");
     if (!access->is_initialized)
         TRY(access__users_discard(access));
+    if (!is_recovery)
+        TRY(need_unused_name(access, name));
     TRY(create(access, name, body, token, answer, &access->user));
     TRY(make_administrator(access, access->user));
     return access_switch(access, is_on);

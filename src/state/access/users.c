@@ -3,12 +3,16 @@
  * users.c - maps the users and roles of etcd's Auth service to tarn's access control.
  *
  * U1  A user with a password has exactly one token for it, unless somebody has revoked that.
- * U2  What was made before there was an administrator counts only if users_enable makes the first
- *     one. So nobody can prepare a way in for the time after `tarn auth init`.
- * U3  The role `root` has no power by its name. It gets `own` on the server when it is made here.
+ * U2  What was made before access control was first turned on counts only if users_enable does
+ *     that. So nobody can prepare a way in for the time after `tarn auth init`.
+ * U3  The role `root` has no power by its name. It gets `own` on the server if an administrator
+ *     makes it here. Otherwise it gets the keys and the cluster, and nothing of the catalog.
+ * U4  The owner of all keys manages users and roles only until there is an administrator. Later it
+ *     could take over a user or a role that has privileges on tables.
  */
 #include "state/access/users.h"
 
+#include "state/access/administrators.h"
 #include "state/access/manage.h"
 #include "state/access/rows.h"
 #include "state/access/tokens.h"
@@ -85,6 +89,55 @@ status users__find_role(struct access_context *access, struct str name, struct u
     return found ? OK : users__refuse(access, answer, USERS_NO_ROLE);
 }
 
+/* --- root --- */
+
+static const struct access_object all_keys = {
+    .kind = ACCESS_KEYS, .ident.name = {"", 0}, .end = {"", 0}, .exists = true};
+
+static status is_administered(struct access_context *access, bool *out)
+{
+    return access_is_administered(access->catalog.view, access->catalog.arena, access->catalog.diag,
+                                  out);
+}
+
+/* U4 */
+static status is_acting_root(struct access_context *access, bool *out)
+{
+    struct access_held held;
+    bool has_administrator = false;
+    TRY(access_held(access, &all_keys, &held));
+    *out = (held.privileges & PRIVILEGE_OWN) != 0;
+    if (*out)
+        TRY(is_administered(access, &has_administrator));
+    *out &= !has_administrator;
+    return OK;
+}
+
+status users_need(struct access_context *access, uint32_t set)
+{
+    bool is_root = false;
+    TRY(is_acting_root(access, &is_root));
+    return is_root ? OK : access_need(access, ACCESS_THE_SERVER, set);
+}
+
+/* U3 */
+static status empower_root(struct access_context *access)
+{
+    const struct statement own = {.privileges = PRIVILEGE_OWN};
+    const struct statement operate = {.privileges = PRIVILEGE_OPERATE};
+    const struct str role = STR("role:root");
+    bool has_administrator = false;
+    TRY(is_administered(access, &has_administrator));
+    if (has_administrator) {
+        users__describe(access, "and grant own on the server to role", STR("root"));
+        return access__grants_add(access, ACCESS_THE_SERVER, role, &own);
+    }
+    /* Releases up to 0.5.0 gave it that, whoever had made it. */
+    TRY(access__grants_remove(access, ACCESS_THE_SERVER, role, &own));
+    TRY(access__grants_add(access, ACCESS_THE_SERVER, role, &operate));
+    return access__grants_add(access, &all_keys, role, &own);
+}
+
 /* --- changes, and the switch --- */
 
 status users_change(struct access_context *access, users_operation *operation,
@@ -93,10 +146,13 @@ status users_change(struct access_context *access, users_operation *operation,
     struct key key = key_access(KEY_ACCESS_REVISION);
     size_t mark = kv_batch_mark(access->catalog.batch);
     uint64_t count = 0;
+    struct administrators administrators;
     struct buf row;
+    TRY(access__administrators_before(access, &administrators));
     TRY(operation(access, request, answer));
     if (kv_batch_mark(access->catalog.batch) == mark)
         return OK;
+    TRY(access__administrators_after(access, administrators));
     TRY(users__count_changes(access, &count));
     if (!access->is_initialized && count >= UNCLAIMED_CHANGES_MAX)
         return FAIL(access->catalog.diag, ILLEGAL_ARGUMENT,
@@ -121,7 +177,7 @@ status users_status(struct access_context *access, const struct users_request *r
 static status need_on_server(struct access_context *access, uint32_t set)
 {
     access_note(access, ACCESS_THE_SERVER);
-    return access_need(access, ACCESS_THE_SERVER, set);
+    return users_need(access, set);
 }
 
 static status has_role(struct access_context *access, struct str subject, struct str role,
@@ -149,7 +205,11 @@ status users_enable(struct access_context *access, const struct users_request *r
     if (!found)
         return users__refuse(access, answer, USERS_NO_ROOT);
     TRY(has_role(access, root.subject, STR("role:root"), &found));
-    return found ? access_switch(access, true) : users__refuse(access, answer, USERS_NO_ROOT_ROLE);
+    if (!found)
+        return users__refuse(access, answer, USERS_NO_ROOT_ROLE);
+    if (!access->is_initialized)
+        TRY(empower_root(access));
+    return access_switch(access, true);
 }
 
 /* A stored switch would end the time without an administrator. */
@@ -170,7 +230,8 @@ static status need_to_manage(struct access_context *access, const char *what, st
     users__describe(access, what, name);
     TRY(need_on_server(access, PRIVILEGE_GRANT));
     TRY(access__manager_of(access, name, &manager));
-    return manager.exists ? access_need(access, &manager, PRIVILEGE_GRANT) : OK;
+    bool is_of_tenant = manager.exists && manager.kind == ACCESS_TENANT;
+    return is_of_tenant ? access_need(access, &manager, PRIVILEGE_GRANT) : OK;
 }
 
 static status check_new_name(struct access_context *access, struct str name, const char *what)
@@ -247,13 +308,8 @@ status users_delete(struct access_context *access, const struct users_request *r
 
 static status create_role(struct access_context *access, struct str role)
 {
-    const struct statement own = {.privileges = PRIVILEGE_OWN};
     TRY(access_role_create(access, role));
-    if (!str_is(role, "role:root"))
-        return OK;
-    /* The name `root` gives no privileges, so the role needs an explicit grant (U3). */
-    users__describe(access, "and grant own on the server to role", STR("root"));
-    return access__grants_add(access, ACCESS_THE_SERVER, role, &own);
+    return str_is(role, "role:root") ? empower_root(access) : OK;
 }
 
 status users_role_add(struct access_context *access, const struct users_request *request,
@@ -355,9 +411,11 @@ static status list(struct access_context *access, enum key_access_kind kind,
 {
     struct key prefix = key_access(kind);
     struct buf names;
+    bool is_root = false;
     TRY(need_on_server(access, MAY_LIST));
+    TRY(is_acting_root(access, &is_root));
     buf_init(&names, access->catalog.arena, SIZE_MAX);
-    TRY(access__each(access, &prefix, keep_if_shown, &names));
+    TRY(access__each(access, &prefix, is_root ? keep_name : keep_if_shown, &names));
     return give_names(access, &names, answer);
 }
 

@@ -81,6 +81,9 @@ users_operation users_role_show, users_permit, users_unpermit; /* users_keys.c *
 /* Carries out an operation that changes something, and counts it. */
 status users_change(struct access_context *access, users_operation *operation,
                     const struct users_request *request, struct users_answer *answer);
+/* OK if the caller has one of the privileges on the server, or is etcd's `root` in a cluster
+ * without an administrator. */
+status users_need(struct access_context *access, uint32_t set);
 /* For a login; it needs no privilege. The result is in the arena, and has no hash for a name that
  * is not a user's. */
 status users_password_of(struct access_context *access, struct str name,

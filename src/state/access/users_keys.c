@@ -135,7 +135,7 @@ status users_role_show(struct access_context *access, const struct users_request
         is_member |= str_starts(access->subjects[i].name, STR("role:")) &&
                      str_eq(str_from_pos(access->subjects[i].name, strlen("role:")), request->role);
     if (!is_member)
-        TRY(access_need(access, ACCESS_THE_SERVER, PRIVILEGE_GRANT | PRIVILEGE_AUDIT));
+        TRY(users_need(access, PRIVILEGE_GRANT | PRIVILEGE_AUDIT));
     TRY(users__find_role(access, request->role, answer, &listing.role));
     TRY(list_pieces(access, &listing));
     struct key_piece *pieces = (void *)listing.pieces.data;

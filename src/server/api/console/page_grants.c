@@ -44,6 +44,22 @@ static struct frame_range range_of(const struct visit *visit, const char *kind, 
 
 /* --- statements --- */
 
+/* The members of a change that tell a statement from others with the same privileges. */
+static struct str identity_of(struct visit *visit, const struct json *grant)
+{
+    const struct json *condition = json_get(grant, "condition");
+    struct buf text;
+    buf_init(&text, visit->arena, BODY_BYTES_MAX);
+    buf_printf(&text, "{\"grant-option\":%s,\"condition\":",
+               json_bool_or(grant, "grant-option", false) ? "true" : "false");
+    if (json_is_null(condition))
+        buf_str(&text, STR("{}"));
+    else
+        json_write(&text, condition);
+    buf_byte(&text, '}');
+    return buf_view(&text);
+}
+
 static void write_revoke(struct visit *visit, const struct json *grant)
 {
     const struct json *on = json_get(grant, "on"), *privileges = json_get(grant, "privileges");
@@ -53,7 +69,8 @@ static void write_revoke(struct visit *visit, const struct json *grant)
                                  .warehouse = html_text_at(on, "warehouse"),
                                  .name = name_of(visit, on),
                                  .subject = html_text_at(grant, "subject"),
-                                 .value = STR("")};
+                                 .value = STR(""),
+                                 .id = identity_of(visit, grant)};
     for (size_t i = 0; i < json_size(privileges); i++) {
         struct str one = STR("");
         (void)json_as_str(json_at(privileges, i), &one);

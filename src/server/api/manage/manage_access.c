@@ -4,6 +4,7 @@
  */
 #include "server/api/manage/manage_internal.h"
 #include "server/auth/credentials.h"
+#include "state/access/administrators.h"
 #include "state/access/manage.h"
 #include "state/access/restrictions.h"
 
@@ -12,9 +13,12 @@ enum { AUDIT_PAGE_MAX = 1000 };
 status manage__access_status(struct manage_call *call)
 {
     const struct access_context *access = call->access;
+    bool is_administered = false;
+    TRY(access_is_administered(access->catalog.view, access->catalog.arena, &call->diag,
+                               &is_administered));
     buf_printf(&call->answer, "{\"enabled\":%s,\"initialized\":%s}",
                access->is_on || access->caller->is_demanded ? "true" : "false",
-               access->is_initialized ? "true" : "false");
+               is_administered ? "true" : "false");
     return OK;
 }
 

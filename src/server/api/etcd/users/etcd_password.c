@@ -351,7 +351,7 @@ static bool may_set(struct etcd_call *call)
         return false;
     bool may = is_ok(checking_begin(call->etcd->checking, call->exchange, snapshot,
                                     call->method->rule, NULL, &access)) &&
-               is_ok(access_need(&access, ACCESS_THE_SERVER, PRIVILEGE_GRANT));
+               is_ok(users_need(&access, PRIVILEGE_GRANT));
     kv_snapshot_close(snapshot);
     return may;
 }
