@@ -25,11 +25,11 @@ def external_id(tarn: Deployment, warehouse: str) -> str:
     return found[1]
 
 
-def warnings(tarn: Deployment, warehouse: str) -> list[str]:
+def failures(tarn: Deployment, warehouse: str) -> list[str]:
     answer = tarn.call("POST", f"/management/v1/warehouse/{warehouse}/validate", {})
-    assert answer["valid"], answer
-    return [each["detail"] for each in answer["checks"]
-            if each["status"] == "warn" and "external" in (each["name"] + each["detail"]).lower()]
+    failed = [each["name"] for each in answer["checks"] if each["status"] == "fail"]
+    assert answer["valid"] == (not failed), answer
+    return failed
 
 
 def test_tarn_chooses_the_external_id() -> None:
@@ -41,7 +41,7 @@ def test_tarn_chooses_the_external_id() -> None:
         aws.roles["tenant"].external_id = first
         soon(lambda: tarn.call("POST", "/management/v1/warehouse/first/validate", {})["valid"],
              "the warehouse works once the role trusts it")
-        assert not warnings(tarn, "first")
+        assert not failures(tarn, "first")
         tarn.table("t", "first")
         assert {use.grant.who for use in aws.uses} == {"tenant"}
 
@@ -73,7 +73,7 @@ def test_tarn_chooses_the_external_id() -> None:
         assert external_id(tarn, "second") not in (first, second)
 
         aws.roles["tenant"].external_id = None
-        assert warnings(tarn, "first")
+        assert failures(tarn, "first") == ["external-id"]
 
 
 @in_each_cloud

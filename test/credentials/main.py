@@ -115,7 +115,7 @@ def test_validated(world):
     vends = {"credentials": "sts", "role-arn": ROLE, "sts-endpoint": world.store}
     world.warehouse("bound", **vends)
     valid, scope = check("bound")  # moto minds no policy
-    assert valid and scope["status"] == "warn" and "also open others" in scope["detail"], scope
+    assert not valid and scope["status"] == "fail" and "also open others" in scope["detail"], scope
     world.warehouse("unbound", **{**vends, "sts-endpoint": "http://127.0.0.1:9"})
     valid, scope = check("unbound")
     assert not valid and scope["status"] == "fail", scope

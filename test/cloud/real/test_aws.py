@@ -95,13 +95,13 @@ def write_through_renewals(table: str, append: Callable[[int], None]) -> tuple[i
     return batches, f"{batches} appends with {len(used)} sets of keys"
 
 
-def test_the_warehouse_is_valid() -> None:
-    """SeaweedFS ignores the external id, so tarn must warn that the role opens without it."""
+def test_only_the_external_id_is_at_fault() -> None:
+    """SeaweedFS ignores the external id, so tarn must report that the role opens without it."""
     lake, world = keyless.shared()
     shown = lake.admin.tarn("warehouse", "show", "lake")
-    report = lake.admin.tarn("warehouse", "validate", "lake", with_notes=True)
-    warnings = [line for line in report.splitlines() if line.split()[1:2] == ["warn"]]
-    assert len(warnings) == 1 and "external" in warnings[0], report
+    report = lake.admin.tarn("warehouse", "validate", "lake", code=1)
+    faults = [line for line in report.splitlines() if line.split()[1:2] in (["warn"], ["fail"])]
+    assert len(faults) == 1 and "external" in faults[0], report
     (external_id,) = {keys.form["ExternalId"] for keys in list(world.store.keys.values())
                       if "Policy" in keys.form}
     assert external_id in shown, shown

@@ -208,9 +208,10 @@ static void check_credentials(struct probe *probe, const char *name)
         result = try_as_client(probe, store, &diag, &is_bound);
     object_store_close(store);
     if (is_ok(result) && !is_bound)
-        report(probe, name, "warn",
+        report(probe, name, "fail",
                "clients' credentials for one table also open others: the storage or its token "
-               "service ignores their restriction");
+               "service ignores their restriction. Give out no credentials, and on S3 use "
+               "remote-signing instead");
     else
         (void)outcome(probe, name, result, &diag,
                       "clients' credentials for one table open only this table");
@@ -248,7 +249,7 @@ static void check_external_id(struct probe *probe)
         status result = aws_assume_role_as_process(&wrong[i], &probe->arena, &diag, &keys);
         if (result.code == STATUS_DENIED)
             continue;
-        report(probe, name, is_ok(result) ? "warn" : "fail",
+        report(probe, name, "fail",
                is_ok(result) ? "the role does not demand this warehouse's external id, so another "
                                "warehouse could use it: add sts:ExternalId to its trust policy"
                              : diag_message(&diag, result.code));
