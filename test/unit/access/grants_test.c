@@ -168,7 +168,11 @@ static void test_recovery_ends_a_lockout(void **state)
 {
     struct access_fixture *fixture = *state;
     struct str attempt = CHANGES("{'action':'create-role','role':'r'}");
-    change(fixture, CHANGES(STATEMENT("forbid", "everyone", "grant", "{'type':'server'}", "")));
+    /* tarn cannot see that the provider no longer knows the other administrator. */
+    change(fixture, CHANGES(STATEMENT("grant", "x~gone", "own", "{'type':'server'}", "")));
+    change(fixture, CHANGES("{'action':'create-role','role':'barred'},"
+                            "{'action':'add-member','role':'barred','subject':'admin'}"));
+    change(fixture, CHANGES(STATEMENT("forbid", "role:barred", "grant", "{'type':'server'}", "")));
     assert_int_equal(access_fixture_manage(fixture, "admin", RULE_ACCESS_CHANGE, attempt).code,
                      STATUS_DENIED);
     assert_true(is_ok(access_fixture_manage(fixture, "admin", RULE_ACCESS_INIT, STR(""))));
