@@ -14,6 +14,27 @@
 
 enum { BODY_BYTES_MAX = 1 << 20 };
 
+/* Names the one statement that is revoked. Its link has these members in `id` (page_grants.c). */
+static void add_identity(struct action *action)
+{
+    struct visit *visit = action->visit;
+    const struct json *identity = NULL;
+    struct buf condition;
+    action->means = "It ends under all of its conditions.";
+    if (!is_ok(json_parse_document(visit->arena, action->query->id, NULL, &identity)) ||
+        !json_is(json_get(identity, "condition"), JSON_OBJECT))
+        return;
+    buf_init(&condition, visit->arena, BODY_BYTES_MAX);
+    json_write(&condition, json_get(identity, "condition"));
+    buf_printf(&action->body, ",\"grant-option\":%s,\"condition\":%.*s",
+               json_bool_or(identity, "grant-option", false) ? "true" : "false",
+               STR_ARG(buf_view(&condition)));
+    if (json_size(json_get(identity, "condition")) > 0)
+        action->what = visit_printf(visit, "%.*s, with the condition %.*s", STR_ARG(action->what),
+                                    STR_ARG(buf_view(&condition)));
+    action->means = "Other grants and forbids stay, also those of the same privilege.";
+}
+
 static bool plan_grant(struct action *action)
 {
     const struct visit_query *query = action->query;
@@ -29,11 +50,12 @@ static bool plan_grant(struct action *action)
         STR_ARG(privileges), STR_ARG(query->type.size > 0 ? query->type : STR("table")),
         STR_ARG(query->warehouse), query->warehouse.size > 0 && query->name.size > 0 ? ": " : "",
         STR_ARG(query->name), grants ? "to" : "from", STR_ARG(subject));
-    action->means = grants ? "The grant applies to everything below the object too."
-                           : "It ends with all of its conditions. Other grants and forbids stay.";
+    action->means = "The grant applies to everything below the object too.";
     action->target = STR("/management/v1/access/changes");
     action__add_text(action, "{\"changes\":[{\"action\":", query->kind);
     action__add_text(action, ",\"subject\":", subject);
+    if (!grants)
+        add_identity(action);
     for (const char *before = ",\"privileges\":["; str_split(&privileges, ',', &one); before = ",")
         action__add_text(action, before, one);
     buf_printf(&action->body, "],\"on\":%.*s}]}",

@@ -2937,7 +2937,6 @@ components:
         "state": {"type": "string", "x-extensible-enum": ["running", "paused", "blocked"], "description": "Known values are running, paused, blocked."}
         question: {"$ref": "#/components/schemas/PipelineQuestion"}
         problem: {"type": "string", "description": "It says why a running pipeline is stalled. The pipeline tries again automatically."}
-        warning: {"type": "string", "description": "Before the first commit, it says that a table has rows already, or identifier fields that are not the key."}
         subscription: {"type": "string", "description": "Only a pipeline from Pulsar has it."}
         commits: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
         messages: {"type": "integer", "format": "int64", "description": "It is a sum over all commits."}
@@ -3005,6 +3004,8 @@ components:
         route-by: {"type": "string"}
         rejected-table: {"type": "string"}
         on-reject: {"type": "string", "x-extensible-enum": ["table", "stop"], "description": "Known values are table, stop."}
+        on-doubt: {"type": "string", "x-extensible-enum": ["stop", "report"], "description": "Known values are stop, report."}
+        placeholder: {"type": "string", "description": "It is the connector's unavailable.value.placeholder."}
         csv-columns: {"type": "array", "items": {"type": "string"}}
         columns: {"type": "array", "items": {"type": "string"}}
         "key": {"type": "array", "items": {"type": "string"}}
@@ -3034,12 +3035,14 @@ components:
       additionalProperties: true
       required: ["kind"]
       properties:
-        "kind": {"type": "string", "x-extensible-enum": ["truncated", "topic-changed", "cluster-changed", "table-changed", "deletes-missed", "key-changed", "rejected"], "description": "Known values are truncated, topic-changed, cluster-changed, table-changed, deletes-missed, key-changed, rejected."}
+        "kind": {"type": "string", "x-extensible-enum": ["truncated", "topic-changed", "cluster-changed", "table-changed", "deletes-missed", "key-changed", "rejected", "existing-table", "differs"], "description": "Known values are truncated, topic-changed, cluster-changed, table-changed, deletes-missed, key-changed, rejected, existing-table, differs."}
         "topic": {"type": "string"}
         "text": {"type": "string"}
         partitions: {"type": "array", "items": {"type": "integer", "format": "int64"}}
         offset: {"type": "integer", "format": "int64", "description": "For the kind rejected, it names the message."}
-        "table": {"type": "string", "description": "A worker sends it for the kind key-changed."}
+        "table": {"type": "string", "description": "It names the dropped table. A worker sends it for the kind key-changed."}
+        dropped: {"type": "string", "description": "For the kind table-changed, it is the id of a dropped table that can be restored."}
+        tables: {"type": "array", "items": {"type": "string"}, "description": "For the kind existing-table, it names the tables."}
         "key": {"type": "array", "items": {"type": "string"}, "description": "A worker sends the new key for the kind key-changed."}
     PipelineReport:
       "type": "object"
@@ -3487,7 +3490,7 @@ components:
       description: "How a pipeline continues."
       additionalProperties: true
       properties:
-        "from": {"type": "string", "x-extensible-enum": ["earliest", "latest", "same", "reject", "filled"], "description": "It answers a question. The value filled only clears the list unfilled. Known values are earliest, latest, same, reject, filled."}
+        "from": {"type": "string", "x-extensible-enum": ["earliest", "latest", "same", "reject", "recreate", "filled"], "description": "It answers a question. The value filled clears the list unfilled, and answers only the question differs. Known values are earliest, latest, same, reject, recreate, filled."}
         offsets: {"type": "array", "items": {"$ref": "#/components/schemas/PartitionOffset"}}
     Revocation:
       "type": "object"
