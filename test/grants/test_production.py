@@ -12,6 +12,7 @@ from lab import MANAGE, Lab, view_body
 from lake import Lake, refused
 from test_engines import refused as fails
 from waiting import until
+from webhook_receiver import receiver
 from world import World
 
 ROWS = pa.table({"id": [1, 2, 3]})
@@ -143,12 +144,15 @@ def test_passwords_in_properties(lab: Lab) -> None:
                  "delta/v1/catalogs/lake/schemas/ns/tables/t"):
         answer = visitor.send("GET", f"/api/2.1/unity-catalog/{path}")
         assert answer.ok and "planted" not in answer.text, (path, answer.text)
+    hook = lab.stack.enter_context(receiver())
+    lake.admin.tarn("webhook", "create", "told", hook.url, "--allow-private")
     lake.set("t", {"source.url": "jdbc:mysql://db/shop?password=planted2"})
+    until(lambda: "jdbc:mysql" in str(hook.events()), "the webhook has the commit")
     lake.set("t", {"source.url": "none"})
     seen = [visitor.send("GET", "/v1/lake@then/namespaces/ns/tables/t").text,
             json.dumps(visitor.call("POST", "/v1/lake/events", {})),
             visitor.tarn("diff", "then", "-o", "json"), visitor.tarn("table", "get", "ns.t"),
             visitor.tarn("table", "history", "ns.t", "-o", "json"),
             visitor.send("GET", "/api/2.1/unity-catalog/schemas?catalog_name=lake").text,
-            visitor.send("GET", MANAGE + "/audit").text]
+            visitor.send("GET", MANAGE + "/audit").text, str(hook.events())]
     assert not any("planted" in each for each in seen), seen

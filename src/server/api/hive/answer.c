@@ -7,7 +7,7 @@
  * A2  An unknown outcome is a MetaException, after which Iceberg's clients look at the table.
  */
 #include "server/api/hive/hive_call.h"
-#include "server/api/passwords.h"
+#include "state/access/passwords.h"
 
 enum { ANSWER_BYTES_MAX = 256 << 20 };
 enum { UNKNOWN_METHOD = 1, INTERNAL_ERROR = 6, INVALID_PROTOCOL = 9 }; /* TApplicationException */

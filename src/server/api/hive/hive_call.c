@@ -4,7 +4,7 @@
  */
 #include "server/api/hive/hive_call.h"
 
-#include "server/api/passwords.h"
+#include "state/access/passwords.h"
 
 struct buf hive__buf(struct hive_call *self)
 {

@@ -3,9 +3,9 @@
  * tables_read.c - tables and views as Hive's clients expect them, and their lists.
  */
 #include "server/api/hive/hive_call.h"
-#include "server/api/passwords.h"
 #include "server/api/published.h"
 #include "server/background/meter/loads.h"
+#include "state/access/passwords.h"
 #include "state/catalog/followed/behind.h"
 #include "table/hive/avro_columns.h"
 #include "table/hive/types.h"

@@ -5,8 +5,8 @@
  * The metadata of a table or view is streamed, and may be large. So it is collected in memory only
  * if its properties have a password.
  */
-#include "server/api/passwords.h"
 #include "server/api/rest/call.h"
+#include "state/access/passwords.h"
 
 enum { PIECE_BYTES = 64 << 10 };
 

@@ -11,6 +11,7 @@
 #include "base/timefmt.h"
 #include "io/net/digest.h"
 #include "server/background/webhooks/webhook_sender_internal.h"
+#include "state/access/passwords.h"
 
 #include <inttypes.h>
 
@@ -72,6 +73,7 @@ status webhook_sender__changed(const struct catalog_webhook *hook, const struct 
     jw_end(&w);
     jw_end(&w);
     TRY(buf_finish(&body, "a webhook's message", diag));
+    (void)passwords_hide_in_json(body.data, body.size);
     out->body = buf_view(&body);
     return TEXT_PRINTF(arena, out->id, diag, "tarn-%" PRIu32 "-%.*s-%" PRIu64, hook->warehouse,
                        STR_ARG(request), timestamp_ms);

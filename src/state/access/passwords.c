@@ -9,7 +9,7 @@
  *
  * No form reaches beyond a quote, so the structure of JSON stays.
  */
-#include "server/api/passwords.h"
+#include "state/access/passwords.h"
 
 /* It bounds the work for a text that has many beginnings of URLs and no end. */
 enum { URL_SIZE_MAX = 2048 };
