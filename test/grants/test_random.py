@@ -204,7 +204,7 @@ class Run:
         checked = self.server if ends_any else thing
         allowed = judge.may_grant(caller, checked, "grant" if forbid else old.privilege)
         if forbid and not ends_any and judge.is_inherited(thing, old):
-            allowed &= "grant" in judge.privileges(caller, thing.parent)
+            allowed &= "grant" in judge.privileges(caller, thing.upwards()[1])
         if self.send_change(user, checked, allowed, change(
                 "unforbid" if forbid else "revoke", old.subject, old.privilege, described(thing))):
             thing.statements = {each for each in thing.statements if each[:3] != old[:3]}

@@ -274,9 +274,9 @@ def test_real_numbers_become_the_decimals_that_they_print_as():
     with refused("would change"):
         load(pa.table({"v": [1e-11]}), into="printed")
     shared().create("too_small", {}, pa.schema([("i", pa.int32()), ("d", pa.decimal128(4, 1))]))
-    for column, value in ("i", 2**40), ("d", Decimal("12345.6")), ("d", float("nan")):
-        with refused(f"the column {column} has a value that would change"):
-            load(pa.table({column: [value]}), into="too_small")
+    for name, value in ("i", 2**40), ("d", Decimal("12345.6")), ("d", float("nan")):
+        with refused(f"the column {name} has a value that would change"):
+            load(pa.table({name: [value]}), into="too_small")
 
 
 def test_early_dates_of_the_legacy_calendar_are_refused():

@@ -1,4 +1,4 @@
-foreach name : ['policy', 'boundary']
+foreach name : ['policy', 'boundary', 'passwords']
   test(name, executable('access_' + name + '_test', name + '_test.c',
     dependencies: [access_dep, cmocka_dep]),
     suite: 'unit/access')

@@ -24,6 +24,3 @@ test('vend', executable('api_vend_test', 'vend_test.c', '../object_store/fake_ht
   suite: 'unit/api')
 test('unity', executable('api_unity_test', 'unity_test.c', dependencies: [api_dep, cmocka_dep]),
   suite: 'unit/api')
-test('passwords', executable('api_passwords_test', 'passwords_test.c',
-    dependencies: [api_dep, cmocka_dep]),
-  suite: 'unit/api')

@@ -2,7 +2,7 @@
 /*
  * passwords_test.c - which texts are taken for passwords.
  */
-#include "server/api/passwords.h"
+#include "state/access/passwords.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
