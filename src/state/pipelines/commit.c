@@ -332,7 +332,7 @@ static status find_question(struct commit *commit, enum pipelines_question *out,
     if (out_text->size > 0)
         return OK;
     *out = PIPELINES_DIFFERS;
-    return doubts__check_commit(context, commit->pipeline, claimed, count, out_text);
+    return findings__check_commit(context, commit->pipeline, claimed, count, out_text);
 }
 
 /* C4 */

@@ -3,10 +3,6 @@
  * doubts.c - reasons why a table of a pipeline may differ from its source, and the question
  * `differs` that each new reason raises.
  *
- * A worker sends what it has found with its commit. The catalog refuses that commit, reports the
- * finding in the table's row, and asks. After any answer the worker reads the messages again, and
- * its commit passes, because the finding is no longer new.
- *
  * A worker checks messages only under the definition that it runs, and only in topics that exist.
  * When either changes, the catalog notes a doubt. The doubt belongs to the pipeline, because the
  * tables that it concerns may not exist yet. Only a person's answer "filled" ends a report.
@@ -76,11 +72,14 @@ status doubts__keep(struct pipelines_context *context, struct pipelines_row *pip
     return add_to(context, why, names, &pipeline->doubts);
 }
 
-static status asks(const struct pipelines_context *context, const struct pipelines_row *pipeline,
+status doubts__ask(const struct pipelines_context *context, const struct pipelines_row *pipeline,
                    bool *out)
 {
     *out = false;
-    return pipeline->definition.stops_on_doubt ? pipelines__has_0_5_1(context, out) : OK;
+    if (!pipeline->definition.stops_on_doubt)
+        return OK;
+    return cluster_version_reached(context->catalog->view, CLUSTER_VERSION_0_5_1,
+                                   context->catalog->diag, out);
 }
 
 status doubts__add(struct pipelines_context *context, struct pipelines_row *pipeline,
@@ -88,11 +87,9 @@ status doubts__add(struct pipelines_context *context, struct pipelines_row *pipe
 {
     bool may_ask = false;
     TRY(doubts__keep(context, pipeline, why, names));
-    TRY(asks(context, pipeline, &may_ask));
+    TRY(doubts__ask(context, pipeline, &may_ask));
     return may_ask ? add_to(context, why, names, &pipeline->new_doubts) : OK;
 }
-
-/* --- the findings of workers --- */
 
 status doubts__join(struct pipelines_context *context, struct str columns, struct str whys,
                     struct str *in_columns, struct str *in_whys, bool *out_grew)
@@ -114,52 +111,4 @@ status doubts__join(struct pipelines_context *context, struct str columns, struc
     *in_columns = columns;
     *in_whys = buf_view(&all_whys);
     return OK;
-}
-
-static status report_if_new(struct pipelines_context *context, struct pipelines_row *pipeline,
-                            const struct pipelines_change *found, bool *out_is_new)
-{
-    struct pipelines_change row;
-    bool is_watched = false, is_unreported = false, is_unasked = false;
-    TRY(tables__find(context, pipeline, found->table, &row, &is_watched));
-    TRY(doubts__join(context, found->unfilled, found->why, &row.unfilled, &row.why,
-                     &is_unreported));
-    TRY(doubts__join(context, found->unfilled, found->why, &row.asked, &row.asked_why,
-                     &is_unasked));
-    *out_is_new = is_unreported && is_unasked;
-    if (!*out_is_new)
-        return OK;
-    /* The next task has not seen the earlier events, so it may name no column for this change. */
-    if (found->why.size == 0)
-        TRY(doubts__join(context, STR("*"), STR(""), &row.asked, &row.asked_why, NULL));
-    pipeline->unfilled_ms = pipelines__now(context);
-    return tables__set(context, pipeline, row.table, &row);
-}
-
-status doubts__check_commit(struct pipelines_context *context, struct pipelines_row *pipeline,
-                            const struct pipelines_change *changes, size_t count,
-                            struct str *out_text)
-{
-    const struct pipelines_change *first = NULL;
-    bool may_ask = false;
-    size_t tables = 0;
-    *out_text = STR("");
-    TRY(asks(context, pipeline, &may_ask));
-    for (size_t i = 0; i < count && may_ask; i++) {
-        bool is_new = false;
-        if (changes[i].unfilled.size > 0 && changes[i].id != 0)
-            TRY(report_if_new(context, pipeline, &changes[i], &is_new));
-        if (is_new && tables++ == 0)
-            first = &changes[i];
-    }
-    if (first == NULL)
-        return OK;
-    struct str why = first->why.size > 0 ? first->why
-                                         : STR("the source has added, dropped, renamed or retyped "
-                                               "them, without events for earlier rows");
-    *out_text = arena_printf(context->catalog->arena,
-                             "the table %.*s%s may differ from its source (columns: %.*s): %.*s",
-                             STR_ARG(first->table), tables > 1 ? ", like others," : "",
-                             STR_ARG(str_cut(first->unfilled, 100)), STR_ARG(why));
-    return out_text->data != NULL ? OK : NO_MEMORY(context->catalog->diag);
 }

@@ -228,11 +228,17 @@ status doubts__keep(struct pipelines_context *context, struct pipelines_row *pip
 /* Adds `columns` and `whys` to the two lists. *out_grew may be NULL. */
 status doubts__join(struct pipelines_context *context, struct str columns, struct str whys,
                     struct str *in_columns, struct str *in_whys, bool *out_grew);
+/* Whether a new doubt blocks this pipeline. */
+status doubts__ask(const struct pipelines_context *context, const struct pipelines_row *pipeline,
+                   bool *out);
+
+/* --- findings.c --- */
+
 /* For a commit with these changes and their claims. If they have new findings, it reports them, and
  * *out_text is the question `differs`. */
-status doubts__check_commit(struct pipelines_context *context, struct pipelines_row *pipeline,
-                            const struct pipelines_change *changes, size_t count,
-                            struct str *out_text);
+status findings__check_commit(struct pipelines_context *context, struct pipelines_row *pipeline,
+                              const struct pipelines_change *changes, size_t count,
+                              struct str *out_text);
 
 /* --- first_use.c: *out_text is empty, or the question `existing-table` --- */
 
