@@ -637,8 +637,8 @@ def costs(m: Maker) -> None:
 def pipelines(m: Maker) -> None:
     """One with rejections, a missing change, a table's key and unfilled columns; one that has
     rejected a message when asked, and asks about the next; one that has warned of its route and has
-    tested its keys; and one whose table has the hash of a shared key, and that doubts its new
-    definition."""
+    tested its keys; one whose table has the hash of a shared key, and that doubts its new
+    definition; one that asks about its route; and one that asks about a table with rows."""
     def event(op: str, number: int, n: int | str) -> dict[str, str]:
         row = [{"field": "id", "type": "int32"},
                {"field": "n", "type": "int32" if isinstance(n, int) else "string"}]
@@ -653,15 +653,15 @@ def pipelines(m: Maker) -> None:
                 "value": json.dumps({"schema": schema, "payload": payload})}
 
     def has_ended() -> bool:
-        keyed, stops, routed, shares = (
+        keyed, stops, routed, shares, differs = (
             m.ask("GET", f"/management/v1/warehouse/lake/pipelines/{name}")
-            for name in ("keyed", "stops", "routed", "shares"))
+            for name in ("keyed", "stops", "routed", "shares", "differs"))
         if stops["state"] == "blocked" and stops["rejected"] == 0:
             m.cli("pipeline", "resume", "stops", "--from", "reject")
             return False
         return bool(keyed.get("missing-changes") == 2 and keyed["unfilled"][0]["why"] and
                     stops["state"] == "blocked" and routed.get("unfilled") and
-                    shares["messages"] == 2)
+                    shares["messages"] == 2 and differs["state"] == "blocked")
 
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["fed"]})
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
@@ -671,8 +671,9 @@ def pipelines(m: Maker) -> None:
         broker.produce(broker.create_topic("orders", 1),
                        [event("c", 1, 1), event("c", 2, 2), event("d", 0, 3), event("c", 2, "two"),
                         event("c", 3, "three")])
-        for words in ("keyed --table fed.{topic} --time-unit s --kafka-setting client.rack=a",
-                      "stops --table fed.stops --on-reject stop"):
+        for words in ("keyed --table fed.{topic} --time-unit s --kafka-setting client.rack=a "
+                      "--on-doubt report --placeholder unsent",
+                      "stops --table fed.stops --on-reject stop --on-doubt report"):
             m.cli("pipeline", "create", *words.split(), "--brokers", broker.address, "--topic",
                   "orders", "--format", "debezium", "--freshness", "1s")
         broker.produce(broker.create_topic("users", 1),
@@ -681,24 +682,30 @@ def pipelines(m: Maker) -> None:
             {"key": '{"id": 1}', "value": json.dumps({
                 "op": "c", "after": {"id": 1, "n": n},
                 "source": {"connector": "postgresql", "name": "db", "txId": n}})} for n in (1, 2)])
-        for words in ("routed --table fed.shop_{route} --topic users --key id --route-by shop",
-                      "shares --table fed.seats --topic seats --format debezium"):
+        by_shop = "--topic users --key id --route-by shop"
+        for words in (f"routed --table fed.shop_{{route}} {by_shop} --on-doubt report",
+                      f"differs --table fed.store_{{route}} {by_shop}",
+                      "shares --table fed.seats --topic seats --format debezium --on-doubt report"):
             m.cli("pipeline", "create", *words.split(), "--brokers", broker.address,
                   "--freshness", "1s")
-        with subprocess.Popen([m.binary, "worker", "--uri", m.uri, "--queue", "streams"],
-                              stderr=subprocess.DEVNULL) as worker:
-            deadline = time.monotonic() + 120
-            while not has_ended() and time.monotonic() < deadline:
-                time.sleep(0.5)
-            for name in ("keyed", "routed", "shares"):
-                m.cli("pipeline", "pause", name)
-            worker.terminate()
+        worker = stack.enter_context(subprocess.Popen(
+            [m.binary, "worker", "--uri", m.uri, "--queue", "streams"], stderr=subprocess.DEVNULL))
+        stack.callback(worker.terminate)
+        deadline = time.monotonic() + 120
+        while not has_ended() and time.monotonic() < deadline:
+            time.sleep(0.5)
+        for name in ("keyed", "routed", "shares"):
+            m.cli("pipeline", "pause", name)
     assert has_ended(), "the pipelines have not read the topic"
     m.ask("POST", "/management/v1/warehouse/lake/pipelines", {
         "name": "mapped", "brokers": f"{AWAY}:22195", "topics": ["t"], "namespace": ["fed"],
         "table": "mapped", "start": "2027-01-01T01:00:00+01:00", "rename": {"meta.id": "id"},
         "drop": ["meta"], "flatten": ["customer"]})
     m.cli("pipeline", "pause", "mapped")
+    second = m.ask("POST", "/management/v1/warehouse/lake/pipelines", {
+        "name": "second", "brokers": f"{AWAY}:22195", "topics": ["t"], "namespace": ["fed"],
+        "table": "orders"})
+    assert second["state"] == "blocked", second
     shares = "/management/v1/warehouse/lake/pipelines/shares"
     replaced = m.ask("PUT", shares, m.ask("GET", shares)["definition"] | {"topics": ["chairs"]})
     assert "no longer reads seats" in replaced["unfilled"][0]["why"], replaced
