@@ -167,6 +167,23 @@ def case_reused_name(lake, _options):
                 partition=Record(), record_count=1, file_size_in_bytes=1, spec_id=0))
 
 
+def case_name_of_a_dropped_column(lake, _options):
+    """PyIceberg passes the name to the new column, which would bring the dropped values back."""
+    lake.world.worker()
+    old = pa.table({"id": [1], "v": ["old"]})
+    table = mapped(lake, "t", old.schema)
+    add(table, old)
+    add(table, old)
+    with table.update_schema() as change:
+        change.delete_column("v")
+    with table.update_schema() as change:
+        change.add_column("v", StringType())
+    assert values(lake, "t") == [None] * 2 == lake.sql("FROM lake.ns.t")["v"].to_pylist()
+    assert "settle ns.t v --discard" in lake.compact("t", **DECODE)["disputed"]["why"]
+    lake.tarn("table", "settle", "ns.t", "v", "--discard")
+    assert lake.compact("t", **DECODE)["commits"] == 1 and values(lake, "t") == [None] * 2
+
+
 def case_alike(lake, _options):
     """A type that tarn can only copy: each kind of files is joined, and an odd file stays."""
     lake.world.worker()

@@ -170,13 +170,16 @@ static status keep_level(struct name_mapping *root, const struct name_mapping *l
     for (size_t i = 0; i < former->field_count; i++) {
         const struct name_mapping *old = &former->fields[i];
         const struct schema_field *field = schema_field_by_id(now, old->id);
-        if (field == NULL || field->parent_id != level->id)
+        const struct schema_field dropped = {.id = old->id, .parent_id = level->id};
+        if (field == NULL ? old->id < 0 : field->parent_id != level->id)
             continue;
         for (size_t k = 0; k < old->name_count; k++) {
             const struct name_mapping *holder = name_mapping_named(level, old->names[k], i);
-            if (holder == NULL || holder->id == old->id)
+            /* An id above the holder's is of no column, but stands for a name that files have. */
+            if (holder == NULL || holder->id == old->id || (field == NULL && holder->id < old->id))
                 continue;
-            TRY(name_mapping_assign(root, field, old->names[k], arena, diag));
+            TRY(name_mapping_assign(root, field != NULL ? field : &dropped, old->names[k], arena,
+                                    diag));
             *in_changed = true;
         }
         struct name_mapping *entry =

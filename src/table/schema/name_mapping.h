@@ -37,8 +37,8 @@ struct name_mapping *name_mapping_with_id(const struct name_mapping *root, int32
 status name_mapping_follow(struct name_mapping *root, const struct schema *before,
                            const struct schema *now, int32_t last_column_id, struct arena *arena,
                            struct diag *diag, bool *out_changed);
-/* Gives the fields of `now` back the names that they had in `former`, and that `root` has passed to
- * another field. Sets *in_changed if there was one. */
+/* Gives the fields, also dropped ones, back the names that they had in `former`, and that `root`
+ * has passed to another field. Sets *in_changed if there was one. */
 status name_mapping_keep(struct name_mapping *root, const struct name_mapping *former,
                          const struct schema *now, struct arena *arena, struct diag *diag,
                          bool *in_changed);

@@ -45,19 +45,20 @@ static status add_remedy(const struct compact_job *job, const struct file_remedy
     struct buf text;
     buf_init(&text, arena, SIZE_MAX);
     buf_printf(&text, "%s. ", diag_message(diag, STATUS_DISPUTED));
+    if (remedy->may_convert) {
+        buf_str(&text, STR("To keep what DuckDB and PyIceberg read, run "));
+        write_command(&job->table, remedy->column, "--convert", STR(""), &text);
+    }
     if (remedy->may_map) {
-        buf_str(&text, STR("Map it with "));
+        buf_str(&text, remedy->may_convert
+                           ? STR(". To move the values of all such files to that column, run ")
+                           : STR("Map it with "));
         write_command(&job->table, remedy->column, "--as",
                       remedy->likely.size > 0 ? remedy->likely : STR("COLUMN"), &text);
     }
     if (remedy->may_discard) {
         buf_str(&text, remedy->may_map ? STR(", or give it up with ") : STR("Give it up with "));
         write_command(&job->table, remedy->column, "--discard", STR(""), &text);
-    }
-    if (remedy->may_convert) {
-        buf_str(&text, remedy->may_map ? STR(". ") : STR(""));
-        buf_str(&text, STR("To keep what DuckDB and PyIceberg read, run "));
-        write_command(&job->table, remedy->column, "--convert", STR(""), &text);
     }
     if (remedy->column.size == 0)
         buf_str(&text, STR("Write these rows again with an engine"));
