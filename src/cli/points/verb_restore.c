@@ -215,10 +215,10 @@ static int write_request(struct cli *cli, const char *to, const struct json *pla
     points_put_moment(cli, &w, "to", to);
     int exit_code = points_put_scope(cli, &w);
     jw_put_bool(&w, "dry-run", plan == NULL);
-    if (plan != NULL && (args_has(cli->args, "plan-id") || !args_has(cli->args, "yes")))
-        jw_put_nonempty(&w, "plan-id",
-                        args_has(cli->args, "plan-id") ? str_from(args_get(cli->args, "plan-id"))
-                                                       : json_text(plan, "plan-id"));
+    if (plan != NULL && args_has(cli->args, "plan-id"))
+        jw_put_cstr(&w, "plan-id", args_get(cli->args, "plan-id"));
+    else if (plan != NULL && !args_has(cli->args, "yes"))
+        jw_put_nonempty(&w, "plan-id", json_text(plan, "plan-id"));
     jw_put_bool(&w, "partial", args_has(cli->args, "partial"));
     jw_end(&w);
     *out = buf_view(&body);

@@ -431,6 +431,8 @@ static status read_request(struct restoring *self)
     TRY(json_opt_bool(call->body, "partial", "a restore", &call->diag, &request->is_partial,
                       &found));
     TRY(json_opt_str(call->body, "plan-id", "a restore", &call->diag, &request->plan_id, &found));
+    if (found && request->plan_id.size == 0)
+        return FAIL(&call->diag, INVALID, "The plan-id is empty. Pass that of a dry run");
     return writing_fence(call->exchange, &call->diag, &call->lock_fence);
 }
 
