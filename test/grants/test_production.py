@@ -139,6 +139,8 @@ def test_passwords_in_properties(lab: Lab) -> None:
             assert "etl:*******@db" in hidden and "planted" not in hidden, (path, hidden)
             assert url["kept"] in hidden, (path, hidden)
         assert url["source.url"] in reader.send("GET", path).text, path
+    with refused("read or alter"):
+        visitor.call("POST", "/v1/lake/namespaces/ns/tables/t", {"requirements": [], "updates": []})
     assert visitor.table("t").schema().column_names == ["id"]
     for path in ("tables/lake.ns.t", "tables?catalog_name=lake&schema_name=ns",
                  "delta/v1/catalogs/lake/schemas/ns/tables/t"):

@@ -204,7 +204,7 @@ class Run:
         checked = self.server if ends_any else thing
         allowed = judge.may_grant(caller, checked, "grant" if forbid else old.privilege)
         if forbid and not ends_any and judge.is_inherited(thing, old):
-            allowed &= "grant" in judge.privileges(caller, thing.upwards()[1])
+            allowed &= "grant" in judge.privileges(caller, thing.upwards()[-2])
         if self.send_change(user, checked, allowed, change(
                 "unforbid" if forbid else "revoke", old.subject, old.privilege, described(thing))):
             thing.statements = {each for each in thing.statements if each[:3] != old[:3]}
@@ -352,7 +352,7 @@ class Run:
             return bool(self.request(
                 "define", user, table, wanted, "POST", f"{MANAGE}/warehouse/{home.name}/pipelines",
                 {"name": name, "brokers": "kafka.invalid:9092", "topics": ["c"],
-                 "evolve-schema": False, **where}))
+                 "evolve-schema": False, "start": "latest", **where}))
         work = {"kind": kind, "queue": name, "input": {"warehouse": home.name, **where}}
         wanted = self.needs(user, table, *judge.EFFECTS[kind]) if kind in judge.EFFECTS else \
             self.needs(user, self.server, "work")

@@ -155,6 +155,64 @@ def test_a_rejected_table_has_the_forbids_of_its_table():
     admin(lake, f"pipeline rm {topic} --yes")
 
 
+def test_a_job_gains_no_grant_by_what_it_makes():
+    lake, other = fresh(), fresh()
+    job = user(lake, "job", f"{JOB} on warehouse {lake.warehouse}")
+    user(other, "job", f"own on warehouse {other.warehouse}")
+    user(lake, "analyst", f"read on warehouse {lake.warehouse}")
+    lake.admin.catalog.create_namespace("side")
+    for name in "ns.t", "side.t":
+        made(lake.admin, name)
+        admin(lake, f"forbid read on table {name} to analyst")
+    with refused("where you could lift their forbids"):
+        job.tarn("table", "copy", "ns.t", "--to", other.warehouse)
+    job.tarn("table", "move", "ns.t", "ns.moved")
+    with refused("lacks the privilege grant"):
+        job.tarn(*"grant read on table ns.moved to analyst".split())
+    job.catalog.drop_table("side.t")
+    job.catalog.drop_namespace("side")
+    job.catalog.create_namespace("side")
+    with refused("lacks the privilege grant"):
+        job.tarn("restriction", "rm", "table", "side.t")
+    made(job, "side.t")
+    with refused("was inherited"):
+        job.tarn(*"revoke --forbid read on table side.t from analyst".split())
+
+
+def test_a_forbid_covers_the_stages_of_a_rebuild():
+    lake = fresh()
+    analyst = user(lake, "analyst", f"read on warehouse {lake.warehouse}")
+    made(lake, "ns.t")
+    admin(lake, "point create before")
+    earlier = f"/v1/{lake.warehouse}@before/namespaces/ns/tables/t/credentials"
+    lake.catalog.drop_table("ns.t")
+    made(lake, "ns.t")
+    assert analyst.send("GET", earlier).ok
+    admin(lake, "forbid read on table ns.t to analyst")
+    made(lake, "ns.t__dbt_tmp")
+    assert not reads(analyst, "ns.t__dbt_tmp") and not analyst.send("GET", earlier).ok
+    lake.catalog.drop_table("ns.t__dbt_tmp")
+    admin(lake, "revoke --forbid read on table ns.t from analyst")
+    made(lake, "ns.t__dbt_tmp")
+    assert reads(analyst, "ns.t__dbt_tmp")
+
+
+def test_an_undrop_keeps_the_forbids_of_the_old_namespace():
+    lake = fresh()
+    analyst = user(lake, "analyst", f"read on warehouse {lake.warehouse}")
+    for namespace in "stays", "goes":
+        lake.catalog.create_namespace(namespace)
+        made(lake, f"{namespace}.t")
+        admin(lake, f"forbid read on namespace {namespace} to analyst")
+        lake.catalog.drop_table(f"{namespace}.t")
+        if namespace == "goes":
+            lake.catalog.drop_namespace(namespace)
+        (entry,) = (line for line in admin(lake, "undrop list").splitlines()
+                    if f"{namespace}.t" in line)
+        admin(lake, f"undrop restore {entry.split()[0]} ns.{namespace}")
+        assert reads(lake, f"ns.{namespace}") and not reads(analyst, f"ns.{namespace}")
+
+
 class History:
     """A job without `grant` changes tables. Their property `holds` says whose rows they have."""
 

@@ -125,6 +125,9 @@ status access_check_rule(struct access_context *access, const struct access_obje
 
 /* Makes the caller the owner of an object that it has created. */
 status access_created(struct access_context *access, const struct access_object *object);
+/* The caller has made the object from one that it may not open to others. So it gets every
+ * privilege but `own` and `grant`. */
+status access_made_from(struct access_context *access, const struct access_object *object);
 /* A table or view has a new name, or an object has one after it was dropped (`from` NULL). A table
  * that replaces another one takes over its grants. */
 status access_moved(struct access_context *access, const struct access_object *from,

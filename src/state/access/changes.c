@@ -114,7 +114,8 @@ static status may_end_any_forbid(struct access_context *access, const struct cha
     return access__manages(access, STR(""), PRIVILEGE_GRANT, out);
 }
 
-/* Whoever has rebuilt a table owns it, and must not gain the right to lift its forbids by that. */
+/* Whoever has rebuilt a table owns it, and perhaps its namespace too. That must not give the right
+ * to lift its forbids. */
 static status check_inherited(struct access_context *access, const struct access_object *object,
                               struct str subject, const struct statement *lifted)
 {
@@ -123,14 +124,14 @@ static status check_inherited(struct access_context *access, const struct access
     TRY(access__grants_inherited(access, object, subject, &inherited));
     if ((inherited & lifted->privileges) == 0 || object->depth < 2)
         return OK;
-    const struct access_object above = access__above(object, object->depth - 1);
-    TRY(access_held(access, &above, &held));
+    const struct access_object warehouse = access_warehouse_of(object->warehouse);
+    TRY(access_held(access, &warehouse, &held));
     if ((held.privileges & PRIVILEGE_GRANT) != 0)
         return OK;
     access->was_refused = true;
     return FAIL(access->catalog.diag, DENIED,
                 "This forbid was inherited from an earlier object, so lifting it needs the "
-                "privilege grant on the namespace or warehouse above");
+                "privilege grant on the warehouse");
 }
 
 /* A revocation that names a condition or the grant option leaves the other statements. */

@@ -402,5 +402,6 @@ status access_check_updates(struct access_context *access, const struct access_o
             TRY(check_update(&commit, update));
         TRY(check_placement(&commit, update));
     }
-    return OK;
+    /* Even a commit without updates is answered with the whole metadata, and so with passwords. */
+    return object->exists ? need(&commit, PRIVILEGE_READ | PRIVILEGE_ALTER) : OK;
 }

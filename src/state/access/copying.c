@@ -51,12 +51,20 @@ static status check_losses(struct access_context *access, const struct access_ob
                            const struct access_object *target)
 {
     const struct access_object warehouse = access_warehouse_of(source->warehouse);
+    const struct access_object there = access_warehouse_of(target->warehouse);
+    struct restrictions restrictions;
+    struct access_held held;
     bool opens_wider = false;
     if (!access->is_enforced || !source->exists)
         return OK;
     if (encryption_of(target->warehouse) < encryption_of(source->warehouse))
         TRY(access_need_for(access, &warehouse, PRIVILEGE_OWN, "",
                             "gives up the encryption of the table's files"));
+    TRY(restrictions_of(access, source, true, &restrictions));
+    TRY(access_held(access, &there, &held));
+    if (restrictions.forbids.size > 0 && (held.privileges & PRIVILEGE_GRANT) != 0)
+        TRY(access_need_for(access, source, PRIVILEGE_GRANT, "",
+                            "puts the rows where you could lift their forbids"));
     TRY(restrictions_open_wider(access, source, target, &opens_wider));
     return opens_wider ? access_need_for(access, source, PRIVILEGE_GRANT, "",
                                          "puts the rows where further users may read them")

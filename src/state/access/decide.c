@@ -14,6 +14,8 @@
  *     client's address is unknown.
  * D7  At an earlier moment, a table or view is judged by its present namespaces and properties.
  *     Otherwise the past would open a table that was moved or marked to protect it.
+ * D8  At an earlier moment, the forbids of the object that has the name today apply too. A rebuilt
+ *     table is a new object, but its predecessor has much the same rows.
  */
 #include "state/access/rows.h"
 #include "state/catalog/history/history.h"
@@ -260,6 +262,25 @@ static void add_up(void *user, struct str subject, const struct access_object *o
     sum->passes |= statement->has_option ? statement->privileges : 0;
 }
 
+/* D8 */
+static status add_forbids_of_name(struct access_context *access, const struct access_object *object,
+                                  uint32_t *in_forbidden)
+{
+    if (access->present == NULL || !object->exists || object->ident.name.size == 0 ||
+        (object->kind != ACCESS_TABLE && object->kind != ACCESS_VIEW))
+        return OK;
+    struct access_context today = *access;
+    struct access_object named;
+    struct sum sum = {.object = &named};
+    today.catalog = today_of(access);
+    today.present = NULL;
+    TRY(access_find(&today, object, object->kind, &object->ident, &named));
+    if (named.exists && named.path[named.depth - 1] != object->path[object->depth - 1])
+        TRY(access__decide_each(&today, &named, add_up, &sum));
+    *in_forbidden |= sum.forbidden;
+    return OK;
+}
+
 status access_held(struct access_context *access, const struct access_object *object,
                    struct access_held *out)
 {
@@ -276,6 +297,7 @@ status access_held(struct access_context *access, const struct access_object *ob
     buf_init(&sum.pieces, access->catalog.arena, SIZE_MAX);
     TRY(follow_move(access, &judged));
     TRY(access__decide_each(access, &judged, add_up, &sum));
+    TRY(add_forbids_of_name(access, object, &sum.forbidden));
     if (object->kind == ACCESS_KEYS)
         TRY(join_pieces(&sum, access->catalog.diag));
     TRY(is_walled_off(access, object, &is_foreign));

@@ -174,6 +174,15 @@ status access_created(struct access_context *access, const struct access_object 
     return access__grants_add(access, object, access->user, &own);
 }
 
+status access_made_from(struct access_context *access, const struct access_object *object)
+{
+    const struct statement use = {.privileges = privileges_of_kind(object->kind) &
+                                                ~(uint32_t)(PRIVILEGE_OWN | PRIVILEGE_GRANT)};
+    if (!access->is_enforced || access->user.size > SUBJECT_SIZE_MAX)
+        return OK;
+    return access__grants_add(access, object, access->user, &use);
+}
+
 struct move {
     const struct access_object *from;
     const struct access_object *to;

@@ -12,26 +12,17 @@
 #include "state/access/passwords.h"
 
 /* It bounds the work for a text that has many beginnings of URLs and no end. */
-enum { URL_SIZE_MAX = 2048 };
+enum { URL_SIZE_MAX = 2048, NAME_SIZE_MAX = 128 };
 
 static const struct {
     const char *ending;
     bool is_only_in_urls; /* as the name of a property, it has other meanings too */
-} names[] = {{"password"},
-             {"passwd"},
-             {"pwd"},
-             {"secret"},
-             {"secret.key"},
-             {"secret-key"},
-             {"secret_key"},
-             {"secret-access-key"},
-             {"token", true},
-             {"signature", true},
-             {"sig", true},
-             {"apikey", true},
-             {"api_key", true},
-             {"api-key", true},
-             {"accountkey", true}};
+} names[] = {{"password"},          {"passwd"},          {"pwd"},          {"secret"},
+             {"secret.key"},        {"secret-key"},      {"secret_key"},   {"secret-access-key"},
+             {"secret_access_key"}, {"access-token"},    {"access_token"}, {"api-token"},
+             {"api_token"},         {"api.token"},       {"apikey"},       {"api_key"},
+             {"api-key"},           {"auth.user.info"},  {"token", true},  {"signature", true},
+             {"sig", true},         {"accountkey", true}};
 
 static bool ends_with_name(struct str before, bool is_in_url)
 {
@@ -41,7 +32,10 @@ static bool ends_with_name(struct str before, bool is_in_url)
             str_eq_nocase(str_from_pos(before, before.size - ending.size), ending))
             return true;
     }
-    return false;
+    /* Hadoop's name for a key of Azure ends with the account's host. */
+    struct str tail = str_from_pos(before, before.size - u64_min(before.size, NAME_SIZE_MAX));
+    tail = str_from_pos(tail, (size_t)(str_rfind(tail, '"') + 1));
+    return !is_in_url && str_starts(tail, STR("fs.azure.account.key."));
 }
 
 /* The text up to the end of its string, or to one of `ends`. JSON's escapes stay whole. */
@@ -78,6 +72,16 @@ static struct str behind_equals(struct str rest)
     return until(value, str_starts(value, STR("{")) ? "}" : "&; ");
 }
 
+/* `rest` follows a member's name. Inside a text that is JSON itself, the rest of it is hidden. */
+static struct str behind_name(struct str before, struct str rest)
+{
+    static const char *const gaps[] = {"\":\"", "\": \"", "\\\":\\\"", "\\\": \\\""};
+    for (size_t i = 0; i < COUNTOF(gaps); i++)
+        if (str_starts(rest, str_from(gaps[i])) && ends_with_name(before, false))
+            return until(str_from_pos(rest, strlen(gaps[i])), "");
+    return STR("");
+}
+
 /* The password that the byte at this position announces; empty: none. */
 static struct str password_at(struct str text, size_t at)
 {
@@ -91,9 +95,7 @@ static struct str password_at(struct str text, size_t at)
         return STR("");
     case '=': return ends_with_name(before, true) ? behind_equals(rest) : STR("");
     case '"':
-        return str_starts(rest, STR("\":\"")) && ends_with_name(before, false)
-                   ? until(str_from_pos(rest, 3), "")
-                   : STR("");
+    case '\\': return behind_name(before, rest);
     default: return STR("");
     }
 }

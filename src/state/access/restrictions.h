@@ -36,6 +36,10 @@ status restrictions_open_wider(struct access_context *access, const struct acces
  * and lets the restrictions follow. `writer` is the command's pipeline, or NULL. ILLEGAL_ARGUMENT:
  * a table would lose its encryption. */
 status restrictions_follow(struct catalog_context *catalog, const struct pipelines_writer *writer);
+/* A dropped table or view has come back, perhaps into another namespace. `from` is its last
+ * name. */
+status restrictions_bring(struct access_context *access, const struct catalog_ident *from,
+                          const struct access_object *object);
 
 /* --- waiting.c: restrictions that wait on a free name --- */
 

@@ -7,6 +7,9 @@
  * S2  A table that is renamed into another namespace keeps what it had from the old one.
  * S3  A pipeline's rejected table has messages of all its tables, so it gets their restrictions:
  *     when it is created, when the pipeline gets another table, and when a table gets a new one.
+ * S4  dbt builds the successor of a table under a name of its own before it swaps them. That table
+ *     gets the forbids at once. Its name keeps none, or a lifted forbid would return with the next
+ *     run.
  */
 #include "state/access/restrictions.h"
 #include "state/catalog/ident.h"
@@ -146,10 +149,43 @@ static status find_object(struct following *self, struct access_context *access,
     return access_find(access, &warehouse, renaming->kind, &ident, out);
 }
 
+/* S4. The name of the table that dbt rebuilds under this name; empty: it is not dbt's. */
+static struct str rebuilt_name(const struct renaming *renaming)
+{
+    static const char suffix[] = "__dbt_tmp";
+    struct str name = renaming->name;
+    const char *at = memmem(name.data, name.size, suffix, sizeof(suffix) - 1);
+    return at == NULL || renaming->kind == ACCESS_NAMESPACE
+               ? STR("")
+               : str_slice(name, 0, (size_t)(at - name.data));
+}
+
+static status guard_staged(struct following *self, const struct renaming *renaming)
+{
+    struct renaming other = *renaming;
+    struct access_object rebuilt, object;
+    struct restrictions all;
+    other.name = rebuilt_name(renaming);
+    if (other.name.size == 0)
+        return OK;
+    other.kind = ACCESS_TABLE;
+    TRY(find_object(self, &self->now, &other, &rebuilt));
+    other.kind = ACCESS_VIEW;
+    if (!rebuilt.exists)
+        TRY(find_object(self, &self->now, &other, &rebuilt));
+    TRY(rebuilt.exists ? restrictions_of(&self->now, &rebuilt, false, &all)
+                       : waiting_get(&self->now, &rebuilt, &all));
+    TRY(find_object(self, &self->now, renaming, &object));
+    return restrictions_give(&self->now, &(struct restrictions){.forbids = all.forbids}, &object,
+                             false);
+}
+
 static status leave_name(struct following *self, const struct renaming *renaming)
 {
     struct restrictions restrictions;
     struct access_object object;
+    if (rebuilt_name(renaming).size > 0)
+        return OK;
     TRY(find_object(self, &self->before, renaming, &object));
     TRY(restrictions_of(&self->before, &object, false, &restrictions));
     return restrictions_are_empty(&restrictions) ? OK
@@ -199,6 +235,7 @@ static status take_name(struct following *self, const struct renaming *renaming)
     struct access_object object, earlier;
     struct restrictions restrictions;
     struct catalog_ident ident;
+    TRY(guard_staged(self, renaming));
     TRY(ident_of(&self->now, renaming, &ident));
     TRY(waiting_exists(&self->now.catalog, renaming->warehouse, renaming->kind == ACCESS_NAMESPACE,
                        &ident, &has_waiting));
@@ -278,6 +315,38 @@ static status guard_all_rejected(struct following *self, uint32_t warehouse)
         TRY(guard_rejected(self, &context, &pipeline));
     }
     return OK;
+}
+
+/* --- dropped objects --- */
+
+status restrictions_bring(struct access_context *access, const struct catalog_ident *from,
+                          const struct access_object *object)
+{
+    struct access_object former;
+    struct restrictions restrictions;
+    uint64_t path[ACCESS_DEPTH_MAX];
+    bool can_store = false;
+    TRY(cluster_version_reached(access->catalog.view, CLUSTER_VERSION_0_5_1, access->catalog.diag,
+                                &can_store));
+    if (!can_store || !object->exists)
+        return OK;
+    TRY(access_find(access, object, ACCESS_NAMESPACE, from, &former));
+    if (former.exists && former.path[former.depth - 1] == object->path[object->depth - 2])
+        return OK;
+    /* The forbids of a namespace that has gone wait on its name. */
+    for (size_t levels = former.depth; levels <= from->level_count; levels++) {
+        const struct access_object name = {
+            ACCESS_NAMESPACE, object->warehouse, {from->levels, levels, STR("")}};
+        TRY(waiting_get(access, &name, &restrictions));
+        TRY(restrictions_give(access, &(struct restrictions){.forbids = restrictions.forbids},
+                              object, true));
+    }
+    memcpy(path, former.path, former.depth * sizeof(*path));
+    path[former.depth] = object->path[object->depth - 1];
+    former = (struct access_object){object->kind, object->warehouse,         *from,
+                                    .path = path, .depth = former.depth + 1, .exists = true};
+    TRY(restrictions_of(access, &former, true, &restrictions));
+    return restrictions_give(access, &restrictions, object, true);
 }
 
 /* --- the whole --- */

@@ -293,5 +293,7 @@ status waiting_remove(struct access_context *access, const struct json *body)
     if (restrictions.id == 0)
         return FAIL(access->catalog.diag, NOT_FOUND,
                     "No restrictions wait on this name. `tarn restriction ls` lists those that do");
-    return restrictions.forbids.size > 0 ? access_need(access, &above, PRIVILEGE_GRANT) : OK;
+    /* The caller may own the namespace only because it has dropped and created it. */
+    const struct access_object warehouse = access_warehouse_of(name.warehouse);
+    return restrictions.forbids.size > 0 ? access_need(access, &warehouse, PRIVILEGE_GRANT) : OK;
 }

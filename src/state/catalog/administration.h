@@ -116,6 +116,9 @@ struct catalog_dropped {
 status catalog_dropped_list(struct kv_reader *view, struct arena *arena, uint32_t warehouse,
                             uint64_t after, size_t max, struct diag *diag,
                             struct catalog_dropped **out, size_t *out_count);
+/* NOT_FOUND. */
+status catalog_dropped_get(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                           struct catalog_dropped *out);
 /*
  * Gives a dropped object its name back, or the name in `ident` if there is one. NOT_FOUND: there is
  * no such object, or its time is over. NO_SUCH_NAMESPACE: its namespace does not exist any more.

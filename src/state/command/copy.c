@@ -13,6 +13,7 @@
 
 #include "base/property.h"
 #include "state/access/copying.h"
+#include "state/access/owner.h"
 #include "state/access/restrictions.h"
 #include "state/access/work.h"
 #include "state/catalog/copy/copy.h"
@@ -37,6 +38,7 @@ struct copying {
     struct jobs_task task;
     const struct json *input;
     bool is_move, keeps_name;
+    bool may_grant; /* the task's owner has `grant` on the source */
     struct side from, to;
     struct str location; /* that the input gives the target; may be empty */
     struct catalog_copy_source source;
@@ -176,8 +178,23 @@ static status find_object(struct copying *self, const struct side *side, struct 
     return access_find(&self->context->access, &warehouse, ACCESS_TABLE, &side->ident, out);
 }
 
-/* A moved table keeps its grants. A table with a new name belongs to the task's owner, as one that
- * this user has created. */
+static status need_grant(struct access_context *access, const void *source)
+{
+    return access_need(access, source, PRIVILEGE_GRANT);
+}
+
+static status find_may_grant(struct copying *self, const struct access_object *source)
+{
+    status held = access_as_owner(self->catalog, &self->task.work.owner, need_grant, source);
+    self->may_grant = is_ok(held);
+    if (held.code != STATUS_DENIED)
+        return held;
+    diag_reset(self->catalog->diag);
+    return OK;
+}
+
+/* A moved table keeps its grants. A table with a new name belongs to the task's owner only if that
+ * user could have opened the source to others too. */
 static status give_grants(struct copying *self, const struct access_object *source,
                           const struct restrictions *restrictions, bool is_new)
 {
@@ -192,8 +209,9 @@ static status give_grants(struct copying *self, const struct access_object *sour
     if (self->is_move)
         TRY(access_moved(access, source, &target));
     TRY(restrictions_give(access, restrictions, &target, self->keeps_name));
-    return is_new && !self->keeps_name && owner.user.size > 0 ? access_created(&owner, &target)
-                                                              : OK;
+    if (!is_new || self->keeps_name || owner.user.size == 0)
+        return OK;
+    return self->may_grant ? access_created(&owner, &target) : access_made_from(&owner, &target);
 }
 
 static status commit(struct copying *self, const struct copy_request *request)
@@ -211,6 +229,7 @@ static status commit(struct copying *self, const struct copy_request *request)
         return FAIL(catalog->diag, COMMIT_FAILED, "The source has changed while it was copied");
     TRY(find_object(self, &self->from, &source));
     TRY(restrictions_of(&self->context->access, &source, true, &restrictions));
+    TRY(find_may_grant(self, &source));
     if (self->is_move) {
         /* An undrop must not bring the hold back. */
         TRY(catalog_copy_hold(catalog, self->from.warehouse.id, self->source.id, 0));

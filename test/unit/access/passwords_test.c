@@ -25,6 +25,10 @@ static void passwords_are_hidden(void **state)
 {
     static const char *const rows[][2] = {
         {"postgresql://etl:abc@db:5432/shop", "postgresql://etl:***@db:5432/shop"},
+        {"{\"fs.azure.account.key.a.example\":\"abc\"}",
+         "{\"fs.azure.account.key.a.example\":\"***\"}"},
+        {"{\"aws_secret_access_key\":\"abc\"}", "{\"aws_secret_access_key\":\"***\"}"},
+        {"[\"{\\\"pwd\\\": \\\"a\\\"}\",1]", "[\"{\\\"pwd\\\": \\\"****\",1]"},
         {"redis://:abc@db", "redis://:***@db"},
         {"a://etl:a@c@db/x", "a://etl:***@db/x"},
         {"a://etl:a/c@db/x", "a://etl:***@db/x"},

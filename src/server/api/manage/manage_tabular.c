@@ -4,6 +4,7 @@
  */
 #include "base/timefmt.h"
 #include "server/api/manage/manage_internal.h"
+#include "state/access/restrictions.h"
 #include "state/catalog/history/history.h"
 #include "state/catalog/ident.h"
 
@@ -146,7 +147,7 @@ static status target_ident(struct catalog_context *context, const struct json *t
 /* The name belongs to a table or to a view. */
 static status restore_grants(struct access_context *access,
                              const struct catalog_warehouse *warehouse,
-                             const struct catalog_ident *ident)
+                             const struct catalog_ident *from, const struct catalog_ident *ident)
 {
     struct access_object root = access_warehouse_of(warehouse);
     struct access_object object;
@@ -154,7 +155,8 @@ static status restore_grants(struct access_context *access,
     if (!object.exists)
         TRY(access_find(access, &root, ACCESS_VIEW, ident, &object));
     access_note(access, &object);
-    return access_moved(access, NULL, &object);
+    TRY(access_moved(access, NULL, &object));
+    return restrictions_bring(access, from, &object);
 }
 
 static status undrop_one(struct manage_call *call, struct catalog_context *context,
@@ -163,11 +165,13 @@ static status undrop_one(struct manage_call *call, struct catalog_context *conte
 {
     struct catalog_ident wanted;
     struct catalog_ident now;
+    struct catalog_dropped dropped;
     uint64_t id = 0;
     TRY(target_id(context, warehouse, target, &id));
     TRY(target_ident(context, target, &wanted));
+    TRY(catalog_dropped_get(context, warehouse->id, id, &dropped));
     TRY(catalog_undrop(context, warehouse->name, id, &wanted, &now));
-    TRY(restore_grants(call->access, warehouse, &now));
+    TRY(restore_grants(call->access, warehouse, &dropped.ident, &now));
     jw_object(w);
     write_id(w, "id", warehouse->id, id);
     catalog_ident_write(w, &now, "name");

@@ -9,6 +9,12 @@
 #include "state/catalog/removal/left_files.h"
 #include "state/catalog/removal/owner.h"
 
+status catalog_dropped_get(struct catalog_context *context, uint32_t warehouse, uint64_t id,
+                           struct catalog_dropped *out)
+{
+    return dropped__find(context, warehouse, id, out);
+}
+
 status catalog_undrop(struct catalog_context *context, struct str warehouse, uint64_t id,
                       const struct catalog_ident *ident, struct catalog_ident *out_ident)
 {
