@@ -197,6 +197,11 @@ int cli_table_publish(struct cli *cli)
     bool is_raced = true;
     if (tables == NULL)
         return print_problem(cli, CLI_FAILURE, "memory is exhausted", NULL, NULL);
+    for (size_t i = 1; i <= count; i++)
+        for (size_t k = 1; k < i; k++)
+            if (strcmp(cli->args->words[i], cli->args->words[k]) == 0)
+                return print_problem(cli, CLI_USAGE, "a table is named twice", cli->args->words[i],
+                                     "name each table once");
     int exit_code = client_open(cli, &versions.client);
     if (exit_code != CLI_OK)
         return exit_code;
