@@ -250,7 +250,7 @@ def test_change_events_follow_the_owners_names(group: Any) -> None:
 def test_fields_are_renamed_dropped_and_flattened(group: Any) -> None:
     def order(n: int, city: str) -> Any:
         return {"e": "sale", "E": n, "CARD": "4111", "meta": {"trace": "x", "id": n % 2},
-                "customer": {"name": "Ada", "address": {"city": city, "ZIP": "0150"}},
+                "customer": {"name": "Ada", "ssn": "1", "address": {"city": city, "ZIP": "0150"}},
                 "items": [{"sku": "a", "cost": 0.10}]}
     with lake(group) as here:
         topic = here.topic()
@@ -262,8 +262,8 @@ def test_fields_are_renamed_dropped_and_flattened(group: Any) -> None:
              "db.t", "--freshness", "1s", "--key", "order_id", "--rename", "E=number", "--rename",
              "meta.id=order_id", "--rename", "customer.address.ZIP=customer.address.postcode",
              "--rename", "e=e",
-             "--drop", "card,meta,items.cost", "--flatten", "customer", "--start", "2020-01-01",
-             "--on-doubt", "report")
+             "--drop", "card,meta,items.cost,customer_ssn", "--flatten", "customer",
+             "--start", "2020-01-01", "--on-doubt", "report")
         here.committed("t", 8)
 
         def row(key: int, n: int, city: str) -> Any:

@@ -56,6 +56,42 @@ static status check_rule(const struct pipeline_rule *rules, size_t last, struct 
     return OK;
 }
 
+/* The rest of `name` behind what the fields of `path` begin with once it is flattened; empty: it
+ * begins otherwise. */
+static struct str behind_flattened(struct str name, struct str path)
+{
+    if (name.size <= path.size || name.data[path.size] != '_')
+        return STR("");
+    for (size_t i = 0; i < path.size; i++)
+        if (name.data[i] != (path.data[i] == '.' ? '_' : path.data[i]))
+            return STR("");
+    return str_from_pos(name, path.size + 1);
+}
+
+/* Users see the column a_b, and may drop that name instead of the field a.b. It must not be stored
+ * then. */
+static status drop_flattened(struct arena *arena, struct diag *diag, size_t capacity,
+                             struct pipeline_rule **rules, size_t *count)
+{
+    size_t given = *count;
+    for (size_t i = 0; i < given * given; i++) {
+        struct pipeline_rule drop = (*rules)[i / given], flatten = (*rules)[i % given];
+        if (drop.action != PIPELINE_DROP || flatten.action != PIPELINE_FLATTEN)
+            continue;
+        struct str rest = behind_flattened(drop.path, flatten.path);
+        if (rest.size == 0)
+            continue;
+        if (*count == given + PIPELINE_RULES_MAX)
+            return FAIL(diag, INVALID, "name dropped fields by their paths, such as a.b for a_b");
+        if (!ARENA_GROW(arena, *rules, *count, capacity))
+            return NO_MEMORY(diag);
+        TRY(TEXT_PRINTF(arena, drop.path, diag, "%.*s.%.*s", STR_ARG(flatten.path), STR_ARG(rest)));
+        (*rules)[*count] = drop;
+        *count += is_ok(check_rule(*rules, *count, NULL));
+    }
+    return OK;
+}
+
 status pipeline_rules_read(const struct json *object, struct arena *arena, struct diag *diag,
                            struct pipeline_definition *out)
 {
@@ -93,6 +129,7 @@ status pipeline_rules_read(const struct json *object, struct arena *arena, struc
                                 : "an array such as [\"customer.address\"]",
                         NAME_BYTES_MAX);
     }
+    TRY(drop_flattened(arena, diag, capacity, &rules, &count));
     out->rules = rules;
     out->rule_count = count;
     return OK;
