@@ -128,7 +128,7 @@ static status policies_of(struct access_context *access, const struct access_obj
                             object->path[object->depth - 2], out);
 }
 
-static bool is_retention(int type)
+static bool is_retention(enum policy_type type)
 {
     return type == POLICY_SNAPSHOT_EXPIRY || type == POLICY_ORPHAN_REMOVAL;
 }
@@ -150,7 +150,8 @@ status restrictions_of(struct access_context *access, const struct access_object
     TRY(access__exists(access, &mark, &out->is_protected));
     TRY(policies_of(access, object, out->policies));
     for (int type = 0; type < POLICY_TYPES; type++)
-        if (out->policies[type].is_inherited && !(with_above && is_retention(type)))
+        if (out->policies[type].is_inherited &&
+            !(with_above && is_retention((enum policy_type)type)))
             out->policies[type].name = STR("");
     return OK;
 }
