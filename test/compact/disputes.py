@@ -93,8 +93,10 @@ def case_disputes(lake, _options):
     if lake.world.is_production:
         lake.world.kill_leader()
         lake.world.start()
-    until(lambda: evidence(lake).keys() == DISPUTES.keys(), "each table has the condition")
-    for name, text in evidence(lake).items():
+    # A second request may reach a node that still has the former leader's list.
+    found = until(lambda: (now := evidence(lake)).keys() == DISPUTES.keys() and now,
+                  "each table has the condition")
+    for name, text in found.items():
         _, _, flag, value = DISPUTES[name]
         (command,) = (each for each in re.findall("`tarn (.*?)`", text) if flag in each)
         lake.tarn(*shlex.split(command))
