@@ -39,8 +39,9 @@ def test_the_types_of_java(group):
 def test_pairs_replace_and_delete_rows(group):
     with lake(group) as here:
         here.from_java()
-        for name in ("separated", "inline"):
-            here.pipeline(name, name, key=["id"])
+        here.pipeline("separated", "separated", key=["id"])
+        # Its messages have no key of their own, so the pipeline asks at the first tombstone.
+        here.pipeline("inline", "inline", key=["id"], on_doubt="report")
         for name in ("separated", "inline"):
             expect(here.took(name, 4)["rejected"] == 0, name)
             expect(here.rows(name) == [{**ORDER, "note": "new"}], here.rows(name))
@@ -182,7 +183,7 @@ def test_versions_and_a_replay(group):
 
 
 def test_a_rejected_message_keeps_its_id_and_no_dropped_field(group):
-    texts = ({"name": name, "type": "string"} for name in ("note", "card"))
+    texts = ({"name": name, "type": "string", "default": ""} for name in ("note", "card"))
     with lake(group) as here:
         topic = here.topic()
         here.broker.produce(topic, [{"id": 0}], schema=version())
