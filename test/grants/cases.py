@@ -243,7 +243,7 @@ CATALOG = [
     Case("TABLE_EXISTS", "HEAD /v1/{t}", "table", "see"),
     Case("TABLE_COMMIT", "POST /v1/{t}", "table", "append", append()),
     Case("TABLE_COMMIT", "POST /catalog/v1/{t}", "table", "alter", properties({"k": "v"})),
-    Case("TABLE_COMMIT", "POST /v1/{t}", "table", "describe", commit()),
+    Case("TABLE_COMMIT", "POST /v1/{t}", "table", "read|alter", commit()),
     Case("TABLE_DROP", "DELETE /v1/{t}", "table", "drop"),
     Case("TABLE_DROP", "DELETE /v1/{t}?purgeRequested=true", "table", "drop"),
     Case("TABLE_UNREGISTER", "POST /v1/{t}/unregister", "table", "drop"),
