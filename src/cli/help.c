@@ -25,8 +25,8 @@ static const char next_steps[] =
     "tarn help [NOUN] COMMAND   the flags of a command; also `--help` behind it\n"
     "tarn help --all            every command, the form of names, the exit codes\n";
 
-static const char synonyms[] = "To list, say `ls` or `list`. To show, say `get` or `show`.\n"
-                               "To remove, say `rm`, `drop` or `delete`.\n";
+static const char synonyms[] =
+    "You may say `list` for `ls`, `show` for `get`, and `drop` or `delete` for `rm`.\n";
 
 enum { SCREEN_COLUMNS = 80, TITLE_COLUMNS = 20 };
 
