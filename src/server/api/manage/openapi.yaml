@@ -2447,6 +2447,7 @@ components:
       required: ["error"]
       properties:
         "error": {"$ref": "#/components/schemas/ErrorDetail"}
+        "plan": {"allOf": [{"$ref": "#/components/schemas/Restoration"}], "description": "The new plan, if a restore is refused because of its plan-id."}
     ErrorDetail:
       "type": "object"
       description: "An error in the format of Iceberg's REST protocol."
