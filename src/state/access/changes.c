@@ -114,7 +114,7 @@ static status may_end_any_forbid(struct access_context *access, const struct cha
     return access__manages(access, STR(""), PRIVILEGE_GRANT, out);
 }
 
-/* Whoever has rebuilt a table owns it, and perhaps its namespace too. That must not give the right
+/* A job owns a table that it rebuilds, and perhaps its namespace too. That must not give the right
  * to lift its forbids. */
 static status check_inherited(struct access_context *access, const struct access_object *object,
                               struct str subject, const struct statement *lifted)

@@ -5,7 +5,7 @@
  * R1  An object gets only what does not hold for it already.
  * R2  A forbid for tables with a property becomes a plain one, since the next table may lack the
  *     property.
- * R3  Whoever creates a table owns it, and could lift what it has inherited. So an inherited forbid
+ * R3  The creator of a table owns it, and could lift what it has inherited. So an inherited forbid
  *     is marked, and lifting it needs `grant` on the warehouse (changes.c).
  * R4  A policy replaces another one only if that one keeps less. A policy belongs to a warehouse,
  *     so in another warehouse the object gets a copy of it.

@@ -324,7 +324,7 @@ static status make_administrator(struct access_context *access, struct str user)
     return access__grants_add(access, ACCESS_THE_SERVER, user, &own);
 }
 
-/* Whoever has set the password of such a user would become an administrator too. */
+/* The client that set the password of such a user would become an administrator too. */
 static status need_unused_name(struct access_context *access, struct str name)
 {
     struct user user;

@@ -86,7 +86,7 @@ bool debezium_marks_delete(const struct pipeline_definition *definition, const s
     bool is_deleted = json_is_null(mark) ? str_is(json_text(row, "__op"), "d")
                                          : json_bool_or(row, "__deleted", false) ||
                                                str_is(json_text(row, "__deleted"), "true");
-    /* Whoever renames the mark wants to keep deleted rows, with the mark as a column. */
+    /* A user who renames the mark wants to keep deleted rows, with the mark as a column. */
     for (size_t i = 0; i < definition->rule_count && is_deleted; i++)
         is_deleted = definition->rules[i].action == PIPELINE_DROP ||
                      !str_is(definition->rules[i].path, "__deleted");
