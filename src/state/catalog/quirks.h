@@ -4,8 +4,8 @@
  * quirks.h - what the catalog knows about the program that has sent a request.
  * server/api/clients.def says which clients have each quirk, and what tarn does about it.
  *
- * Any caller can send any header. So a quirk may add a check, or change what that caller reads. A
- * check of a change is skipped only under the valid fence of a task.
+ * Any caller can send any header. So a quirk may add a check, or change what that caller reads. It
+ * never skips the check of a change.
  */
 #include <stdbool.h>
 
@@ -17,5 +17,4 @@ struct client_quirks {
     bool misreads_mapped_columns;
     bool repeats_forbidden_commits;
     bool only_inspects;
-    bool checks_own_rewrites;
 };

@@ -137,7 +137,7 @@ status check_rewrite_keeps_rows(struct staged *staged, struct arena *arena, stru
     const struct diag why = *diag;
     diag_reset(diag);
     return staged_refuse(staged, diag,
-                         "The rewrite is refused, because %s. Nothing was committed. Leave the "
-                         "table to tarn's own workers",
+                         "The rewrite is refused, because %s. Nothing was committed. If an engine "
+                         "has made it, leave the table to tarn's own workers",
                          diag_message(&why, result.code));
 }

@@ -41,7 +41,7 @@ enum check_reason {
     CHECK_REMOVES = 1 << 3,      /* The snapshot deletes or overwrites rows. */
     CHECK_VECTORS = 1 << 4,      /* It may lose a deletion vector. */
     CHECK_SPECS = 1 << 5,        /* It may put deletes into the wrong partition spec. */
-    CHECK_REWRITE = 1 << 6,      /* A task has left its rewrite to Spark or Trino. */
+    CHECK_REWRITE = 1 << 6,      /* A task rewrites files, itself or by an engine. */
     CHECK_APPEND_ONLY = 1 << 7,  /* Its writer may only append. */
     CHECK_NARROWED = 1 << 8,     /* Its writer may have used a schema that was undone since. */
     CHECK_RETURN = 1 << 9,       /* An older snapshot becomes current, or a table comes back. */

@@ -130,8 +130,7 @@ static status find_reasons(struct table_edit *edit, struct checked_version *vers
     const struct catalog_context *context = edit->context;
     struct str operation = json_text(json_get(version->snapshot, "summary"), "operation");
     bool is_replace = str_is(operation, "replace"), has_mapping = false;
-    /* tarn's own worker has checked its rewrite by the footers. */
-    if (is_replace && context->files_check->is_for_task && !context->quirks.checks_own_rewrites)
+    if (is_replace && context->files_check->is_for_task)
         version->reasons |= CHECK_REWRITE;
     /* The files of a followed table are its writers' concern. The commit of a Delta client was
      * checked when it was translated, and its RESTORE drops vectors and brings files back on
