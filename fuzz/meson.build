@@ -8,6 +8,7 @@ fuzz_targets = {
   'avro': [iceberg_dep],
   'aws_profile': [cloud_dep],
   'cells': [decode_dep],
+  'clustering': [catalog_dep],
   'etcd_file': [api_dep],
   'etcd_proto': [api_dep],
   'fence': [etcd_dep],

@@ -4,6 +4,7 @@ foreach folder : [
   'base',
   'table/schema', 'table/avro', 'table/iceberg', 'table/scan', 'table/parquet', 'table/writer',
   'table/relocate', 'table/foreign', 'table/hudi', 'table/delta', 'table/hive', 'table/rewrite',
+  'table/clustering',
   'state/kv', 'state/catalog', 'state/etcd', 'state/jobs', 'state/pipelines', 'state/access',
   'state/usage', 'state/standby', 'state/command',
   'io/env', 'io/net', 'io/cloud', 'io/object_store', 'io/kafka', 'io/pulsar', 'io/removal',

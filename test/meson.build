@@ -20,7 +20,7 @@ if cmocka_dep.found()
                     'pipelines', 'access', 'command', 'storage', 'net', 'node', 'object_store',
                     'iceberg', 'foreign', 'parquet', 'writer', 'decode', 'duckdb', 'scan', 'worker',
                     'background', 'auth', 'recorder', 'usage', 'api', 'cli', 'bench', 'sim',
-                    'relocate']
+                    'relocate', 'clustering']
     if fs.exists('unit' / folder / 'meson.build')
       subdir('unit' / folder)
     endif

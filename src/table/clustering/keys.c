@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * keys.c - reads and writes clustering keys.
+ */
+#include "table/clustering/keys.h"
+
+#include "base/hash.h"
+#include "base/suggest.h"
+#include "table/iceberg/value.h"
+
+enum { NAME_SHOWN_MAX = 100 };
+
+enum clustering_mode clustering_mode_of(struct str text)
+{
+    struct str word = str_trim(text);
+    if (word.size == 0 || str_eq_nocase(word, STR("none")))
+        return CLUSTERING_NONE;
+    return str_eq_nocase(word, STR("auto")) ? CLUSTERING_AUTO : CLUSTERING_DECLARED;
+}
+
+bool clustering_takes(const struct schema_field *field)
+{
+    /* DuckDB cannot write the last two types, so it cannot sort them into new files. */
+    return field != NULL && field->is_primitive &&
+           (field->parent_id == -1 || field->parent_is_struct) &&
+           lake_class_of(field->type) != LAKE_CLASS_NONE && field->type != SCHEMA_FIXED &&
+           field->type != SCHEMA_TIMESTAMPTZ_NS;
+}
+
+static status refuse_name(const struct schema *schema, struct str name, struct diag *diag)
+{
+    struct suggest nearest = suggest_for(name);
+    for (size_t i = 0; i < schema_field_count(schema); i++)
+        suggest_offer(&nearest, schema_field_at(schema, i)->full_name);
+    struct str shown = str_cut(name, NAME_SHOWN_MAX);
+    if (nearest.best.data == NULL)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the table has no column \"%.*s\"", STR_ARG(shown));
+    return FAIL(diag, ILLEGAL_ARGUMENT, "the table has no column \"%.*s\"; did you mean \"%.*s\"?",
+                STR_ARG(shown), STR_ARG(nearest.best));
+}
+
+static status add_key(struct clustering_keys *keys, const struct schema_field *field,
+                      struct diag *diag)
+{
+    if (!clustering_takes(field))
+        return FAIL(diag, ILLEGAL_ARGUMENT,
+                    "the column %.*s cannot be a clustering key, because of its type or because it "
+                    "is in a list or map",
+                    STR_ARG(field->full_name));
+    for (size_t i = 0; i < keys->count; i++)
+        if (keys->ids[i] == field->id)
+            return FAIL(diag, ILLEGAL_ARGUMENT, "the clustering keys have the column %.*s twice",
+                        STR_ARG(field->full_name));
+    if (keys->count == CLUSTERING_KEYS_MAX)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "a table can have at most %d clustering keys",
+                    CLUSTERING_KEYS_MAX);
+    keys->ids[keys->count++] = field->id;
+    return OK;
+}
+
+status clustering_keys_parse(struct str text, const struct schema *current,
+                             const struct json *const *schemas, size_t schema_count,
+                             struct arena *arena, struct diag *diag, struct clustering_keys *out)
+{
+    const struct str opening = STR("sort(");
+    struct clustering_keys keys = {.count = 0};
+    struct str rest = str_trim(text);
+    struct str name;
+    if (text.size > CLUSTERING_TEXT_MAX)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the clustering keys are longer than %d bytes",
+                    CLUSTERING_TEXT_MAX);
+    bool is_sorted =
+        str_eq_nocase(str_cut(rest, opening.size), opening) && str_ends(rest, STR(")"));
+    if (is_sorted)
+        rest = str_slice(rest, opening.size, rest.size - 1);
+    while (str_split(&rest, ',', &name)) {
+        name = str_trim(name);
+        const struct schema_field *field = schema_field_by_name(current, name);
+        for (size_t i = schema_count; field == NULL && i > 0; i--) {
+            struct schema *older = NULL;
+            TRY(schema_parse(arena, schemas[i - 1], diag, &older));
+            const struct schema_field *former = schema_field_by_name(older, name);
+            field = former == NULL ? NULL : schema_field_by_id(current, former->id);
+        }
+        TRY(field == NULL ? refuse_name(current, name, diag) : add_key(&keys, field, diag));
+    }
+    if (keys.count == 0)
+        return FAIL(diag, ILLEGAL_ARGUMENT, "the clustering keys name no column");
+    keys.is_curve = !is_sorted && keys.count > 1;
+    *out = keys;
+    return OK;
+}
+
+void clustering_keys_write(const struct clustering_keys *keys, const struct schema *schema,
+                           struct buf *out)
+{
+    ASSERT(keys->count > 0);
+    struct str first = schema_field_by_id(schema, keys->ids[0])->full_name;
+    /* A column may be called auto or none. */
+    bool is_sorted =
+        keys->count > 1 ? !keys->is_curve : clustering_mode_of(first) != CLUSTERING_DECLARED;
+    buf_str(out, is_sorted ? STR("sort(") : STR(""));
+    for (size_t i = 0; i < keys->count; i++) {
+        buf_str(out, i > 0 ? STR(", ") : STR(""));
+        buf_str(out, schema_field_by_id(schema, keys->ids[i])->full_name);
+    }
+    buf_str(out, is_sorted ? STR(")") : STR(""));
+}
+
+uint32_t clustering_keys_hash(const struct clustering_keys *keys)
+{
+    struct str ids = {(const char *)keys->ids, keys->count * sizeof(keys->ids[0])};
+    return keys->count == 0 ? 0 : (uint32_t)hash128(ids, keys->is_curve).low | 1U;
+}
+
+void clustering_keys_put(const struct clustering_keys *keys, const struct schema *schema,
+                         struct json_writer *w)
+{
+    struct buf text;
+    if (keys->count == 0)
+        return;
+    buf_init(&text, w->buf->arena, SIZE_MAX);
+    clustering_keys_write(keys, schema, &text);
+    jw_put_str(w, CLUSTERING_OPTION, buf_view(&text));
+    jw_put_array(w, "field-ids");
+    for (size_t i = 0; i < keys->count; i++)
+        jw_i64(w, keys->ids[i]);
+    jw_end(w);
+    jw_put_bool(w, "curve", keys->is_curve);
+}
+
+struct clustering_keys clustering_keys_get(const struct json *object, const struct schema *schema)
+{
+    struct clustering_keys keys = {.count = 0};
+    const struct json *item = NULL;
+    for (struct json_iter iter = json_iter(json_get(object, "field-ids"));
+         json_next(&iter, NULL, &item);) {
+        int32_t id = -1;
+        const struct schema_field *field =
+            json_as_i32(item, &id) ? schema_field_by_id(schema, id) : NULL;
+        if (field == NULL || !is_ok(add_key(&keys, field, NULL)))
+            return (struct clustering_keys){.count = 0};
+    }
+    keys.is_curve = keys.count > 1 && json_bool_or(object, "curve", false);
+    return keys;
+}

@@ -1,0 +1,3 @@
+test('clustering', executable('clustering_test', 'clustering_test.c',
+    dependencies: [clustering_dep, cmocka_dep]),
+  suite: 'unit/clustering')
