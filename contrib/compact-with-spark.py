@@ -115,12 +115,21 @@ class Rewrite:
         tasks.close()
         return found
 
-    def runner(self, session: Any, table: Java) -> Java:
+    def runner(self, session: Any, table: Java, group: Group) -> Java:
         """Its class is not public."""
         order = str(self.wanted.get("sort-order") or "")
         name, arguments = "Sort", [session._jsparkSession, table]
         usual = "sort" if table.sortOrder().isSorted() else "binpack"
-        if (self.wanted.get("strategy") or usual) != "sort":
+        keys = [table.schema().findColumnName(each) for each in group.key_ids]
+        if group.is_curve:
+            name = "ZOrder"
+            arguments.append(keys)
+        elif keys:
+            builder = self.iceberg.SortOrder.builderFor(table.schema())
+            for key in keys:
+                builder.asc(key)
+            arguments.append(builder.build())
+        elif (self.wanted.get("strategy") or usual) != "sort":
             name = "BinPack"
         elif order.lower().startswith("zorder(") and order.endswith(")"):
             name = "ZOrder"
@@ -143,6 +152,15 @@ class Rewrite:
                      if key in self.wanted})
         return runner
 
+    @staticmethod
+    def marked(table: Java, mark: str) -> Java:
+        """The table with a folder of this name for new files, because Spark chooses their own
+        names. The transaction is never committed."""
+        folder = table.properties().get("write.data.path") or f"{table.location()}/data"
+        change = table.newTransaction()
+        change.updateProperties().set("write.data.path", f"{folder.rstrip('/')}/{mark}").commit()
+        return change.table()
+
     def write(self, name: str, group: Group) -> Java:
         """Makes the new files of a group."""
         session = self.spark.session()
@@ -155,7 +173,8 @@ class Rewrite:
         made = self.iceberg.actions.RewriteFileGroup(
             info, tasks, group.spec_id, (plan.target_bytes + plan.max_bytes) // 2,
             max(plan.target_bytes, group.size // group.outputs + SPLIT_OVERHEAD), group.outputs)
-        made.setOutputFiles(self.runner(session, table).rewrite(made))
+        table = self.marked(table, group.mark) if group.mark else table
+        made.setOutputFiles(self.runner(session, table, group).rewrite(made))
         return made
 
     def commit_checked(self, groups: Java) -> None:

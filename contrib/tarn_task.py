@@ -70,6 +70,10 @@ class Group:
     outputs: int
     partitions: list[list[Any]]  # each the id of a spec, and the values as a manifest has them
     files: dict[str, int]  # bytes by path
+    # Only for a clustered table.
+    key_ids: tuple[int, ...] = ()
+    is_curve: bool = False
+    mark: str = ""  # The paths of the new files must have it.
 
     @property
     def size(self) -> int:
@@ -88,7 +92,9 @@ class Plan:
         self.groups: list[Group] = []
         for each in plan["groups"]:
             self.add(Group(each["spec-id"], each["outputs"], each["partitions"],
-                           {file["path"]: file["bytes"] for file in each["files"]}))
+                           {file["path"]: file["bytes"] for file in each["files"]},
+                           tuple(each.get("field-ids", ())), each.get("curve", False),
+                           each.get("mark", "")))
         self.total = sum(group.size for group in self.groups)
         self.done = 0
         self.result: Json = {**plan["result"], **dict.fromkeys(WORK, 0), "failed-data-files": 0,
@@ -99,7 +105,7 @@ class Plan:
         """tarn makes a group for each new file that it can copy together. An engine spreads a
         large group over its machines."""
         last = self.groups[-1] if self.groups else None
-        if (last and last.partitions == group.partitions and last.spec_id == group.spec_id
+        if (last and not group.mark and last.partitions == group.partitions and last.spec_id == group.spec_id
                 and last.size + group.size <= self.batch_bytes):
             last.files.update(group.files)
             last.outputs += group.outputs
@@ -169,5 +175,8 @@ def main(engine: str, check: Callable[[Json, bool], None],
             return {**task["plan"]["result"], "engine": engine}
         if plan is not None and not plan.groups:  # not worth the start of an engine
             return plan.outcome(engine)
+        if plan is not None and plan.groups[0].mark and engine != "spark":
+            raise Stop(f"{engine} cannot sort rows by the table's clustering keys. Leave the table "
+                       "to tarn's workers or to Spark")
         return compact(task["input"], plan)
     return run(work)

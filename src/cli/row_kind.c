@@ -25,6 +25,8 @@ static const char *part_text(enum key_part part)
     case PART_ENCRYPTION_KEY: return "encryption keys";
     case PART_VIEW_VERSION: return "versions";
     case PART_MAINTENANCE: return "decisions about its maintenance";
+    case PART_WORKLOAD: return "shapes of its queries";
+    case PART_LAYOUT: return "advice on its clustering keys";
     case PART_BORROWING: return "how far it was searched for borrowed files";
     case PART_CAUSE: return "why its files are deleted";
     case PART_COMMIT_CHECK: return "when its orphans were deleted";

@@ -192,6 +192,22 @@ int task_outcome(struct cli *cli, const struct reply *reply)
 
 /* --- tasks about one table --- */
 
+status task_write_options(struct cli *cli, struct json_writer *w, struct diag *diag)
+{
+    const char *words[ARGS_MAX];
+    size_t count = args_all(cli->args, "property", words);
+    for (size_t i = 0; i < count; i++) {
+        struct str value = str_from(words[i]);
+        struct str key;
+        if (str_find(value, '=') <= 0)
+            return FAIL(diag, USAGE, "-p takes KEY=VALUE, not '%.*s'", STR_ARG(value));
+        (void)str_split(&value, '=', &key);
+        jw_key_str(w, key);
+        jw_str(w, value);
+    }
+    return OK;
+}
+
 status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
     static const char *const flags[] = {"need", "require"};

@@ -14,6 +14,8 @@ int task_outcome(struct cli *cli, const struct reply *reply);
 
 /* Writes --need and --require as members of a task or a job. USAGE. */
 status task_write_needs(struct cli *cli, struct json_writer *w, struct diag *diag);
+/* Writes each -p KEY=VALUE as a member of the input. USAGE. */
+status task_write_options(struct cli *cli, struct json_writer *w, struct diag *diag);
 
 struct table_task {
     const char *kind; /* a name in state/jobs/kinds.def */

@@ -42,7 +42,7 @@ class Road(proxy.Proxy):
     def between(self, asked, ask):
         if "?snapshots=refs" in asked.path:
             time.sleep(self.load_s)
-        elif asked.method == "GET" and "/tables/" in asked.path:
+        elif asked.method == "GET" and "/tables/" in asked.path and "/advice" not in asked.path:
             return self.on_look(asked, ask)
         if b'"checkpoint":' in asked.request_body:  # else it tells how far the task is
             return self.on_checkpoint(asked, ask)

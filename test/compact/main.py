@@ -17,9 +17,11 @@ import zlib
 
 import duckdb
 from compactions import Compactions  # isort: skip (it puts test/support on the path)
+import clustering
 import disputes
 import endings
 import files
+import learning
 import order
 import others
 import pyarrow as pa
@@ -673,7 +675,10 @@ CASES = {"random_tables": case_random_tables, "page_index": case_page_index,
          "lost_race": endings.case_lost_race, "one_result": endings.case_one_result,
          "checkpoint": endings.case_checkpoint,
          "other_checkpoint": endings.case_other_checkpoint,
-         "storm": case_storm}
+         "storm": case_storm,
+         **{f"{module.__name__}.{name.removeprefix('case_')}": case
+            for module in (clustering, learning) for name, case in vars(module).items()
+            if name.startswith("case_")}}
 
 
 # These need local paths, the files of another table or a worker's fence, which access control
@@ -708,6 +713,7 @@ def main():
     warnings.filterwarnings("ignore")
     tests = {name: functools.partial(run_case, case, options) for name, case in CASES.items()}
     tests["small_files_at_once"] = small_files_at_once
+    tests["learning.auto_over_weeks"] = learning.auto_over_weeks
     return runner.main(tests, options,
                        limit_s=CASE_LIMIT_S + int(2 * options.seconds + 30 * options.seeds))
 

@@ -155,7 +155,8 @@ def case_refused_in_turn(lake, _options):
     together."""
     worker = lake.world.worker()
     for bad in 0, 1:
-        table = lake.catalog.create_table(("ns", f"turns_{bad}"), ID)
+        table = lake.catalog.create_table(("ns", f"turns_{bad}"), ID,
+                                          properties={"maintenance.enabled": "false"})
         folder = f"{table.location()}/in"
         for number in range(12):
             files.write_parquet(f"{folder}/{number}.parquet", numbers(number))

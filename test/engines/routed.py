@@ -5,6 +5,7 @@ import collections
 import datetime
 import json
 import os
+import random
 import subprocess
 import time
 import urllib.error
@@ -179,6 +180,26 @@ class Routed:
         assert 0 < done["engine-bytes"] == done["spent-bytes"] <= budget, done
         assert sum(after[city] == before[city] for city in CITIES) == 3, after
         assert self.same(name, rows)
+
+    def clustered(self, name: str, keys: str) -> None:
+        """Eight files of random rows. The second run finds that their successors are sorted."""
+        dice, full = random.Random(1), f"{self.namespace}.{name}"
+        table = self.lake.pyiceberg().create_table(
+            full, pa.schema([("id", pa.int64()), ("other", pa.int64())]),
+            properties={"maintenance.enabled": "false"})
+        for _ in range(8):
+            table.append(pa.table({column: [dice.getrandbits(60) for _ in range(10000)]
+                                   for column in ("id", "other")}))
+        rows, size = self.lake.rows(full), int(table.current_snapshot().summary["total-files-size"])
+        table.transaction().set_properties({
+            "maintenance.cluster-by": keys,
+            "write.target-file-size-bytes": str(size // 8)}).commit_transaction()
+        done = self.compact(name)
+        assert done["clustered-bytes"] == done["engine-bytes"] == size, done
+        assert all("/by-" in task.file.file_path for task in table.refresh().scan().plan_files())
+        assert len(table.scan(f"id == {rows[len(rows) // 3][0]}").plan_files()) <= 4
+        assert "write.data.path" not in table.properties and self.same(full, rows)
+        assert self.compact(name)["rewritten-bytes"] == 0
 
     def among_others(self, count: int) -> None:
         """So many small files, and by name between them some that are large enough."""

@@ -23,10 +23,10 @@ WEIGHTS = {"create": 4, "append": 4, "transaction": 6, "delete": 2, "alter": 3, 
            "tag": 2, "view": 2, "namespace": 2, "rename": 3, "swap": 1, "drop": 2, "compact": 1,
            "expire": 1, "feed": 1, "point": 3, "drop_point": 1, "restore": 6, "kill_leader": 0.5,
            "relocate": 3, "copy_moment": 2, "disaster": 0.5, "insert": 2, "forbid": 2,
-           "write_delta": 3}
+           "write_delta": 3, "cluster": 1}
 # A take-over finds these steps in the store again.
 COMMITS = ("append", "transaction", "delete", "alter", "branch", "tag", "compact", "feed",
-           "insert", "write_delta")
+           "insert", "write_delta", "cluster")
 
 
 @dataclasses.dataclass
@@ -257,6 +257,19 @@ class History:
         for name in self.tables(has_rows=True):
             self.lake.changed(namespace=name[0]).rewrite(name[1])
             self.wrote(name, self.state.objects[name].ids())
+            return True
+        return False
+
+    def cluster(self):
+        """Two files with enough rows for two new ones, which overlap completely."""
+        for name in self.tables():
+            ids = [self.random.getrandbits(62) for _ in range(24000)]
+            for half in ids[::2], ids[1::2]:
+                self.load(name).append(pa.table({"id": pa.array(half, pa.int64())}))
+            done = self.lake.json("table", "cluster", ".".join(name), "--by", "id", "--now", "-p",
+                                  "target-file-size-bytes=90000")
+            assert done["rewritten-data-files"] >= 2 and not done["refused-data-files"], done
+            self.wrote(name, self.state.objects[name].ids() | set(ids))
             return True
         return False
 

@@ -79,8 +79,9 @@ static int check(struct advice *advice, struct saving *saving)
     bool needs_worker = str_is(json_text(saving->suggested, "kind"), "tier");
     const struct json *words = json_get(saving->suggested, "words");
     struct cli_trial trial = {.exit_code = CLI_UNAVAILABLE, .problem = STR(CLI_NO_WORKER)};
-    /* The files of dropped tables have no meter of their own. */
-    if (str_is(json_text(saving->suggested, "kind"), "dropped-tables"))
+    /* The files of dropped tables have no meter of their own, and no dry run runs queries. */
+    if (str_is(json_text(saving->suggested, "kind"), "dropped-tables") ||
+        str_is(json_text(saving->suggested, "kind"), "cluster"))
         return CLI_OK;
     if (!needs_worker || !advice->lacks_worker)
         trial = cli_try(cli, words);

@@ -8,22 +8,6 @@
 
 #include <inttypes.h>
 
-static status write_options(struct cli *cli, struct json_writer *w, struct diag *diag)
-{
-    const char *words[ARGS_MAX];
-    size_t count = args_all(cli->args, "property", words);
-    for (size_t i = 0; i < count; i++) {
-        struct str value = str_from(words[i]);
-        struct str key;
-        if (str_find(value, '=') <= 0)
-            return FAIL(diag, USAGE, "-p takes KEY=VALUE, not '%.*s'", STR_ARG(value));
-        (void)str_split(&value, '=', &key);
-        jw_key_str(w, key);
-        jw_str(w, value);
-    }
-    return OK;
-}
-
 /* Reports wrong options here, before a task is made. */
 static status write_compact(struct cli *cli, struct json_writer *w, struct diag *diag)
 {
@@ -34,7 +18,7 @@ static status write_compact(struct cli *cli, struct json_writer *w, struct diag 
         jw_put_cstr(w, "where", where);
     }
     jw_put_nonempty(w, "branch", str_from(args_get(cli->args, "branch")));
-    return write_options(cli, w, diag);
+    return task_write_options(cli, w, diag);
 }
 
 static bool is_first_of_its_cause(const struct json *refused, const struct json *file)
@@ -102,7 +86,7 @@ static void print_column(struct cli *cli, const struct json *column)
 
 int cli_table_analyze(struct cli *cli)
 {
-    static const struct table_task analyze = {"compute-statistics", write_options};
+    static const struct table_task analyze = {"compute-statistics", task_write_options};
     const struct json *made = NULL;
     const struct json *column;
     struct str reason = STR("");

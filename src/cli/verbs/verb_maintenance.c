@@ -7,6 +7,7 @@
 #include "cli/args.h"
 #include "cli/cost/query.h"
 #include "cli/settings.h"
+#include "cli/table/layout_print.h"
 #include "cli/task.h"
 #include "cli/verb.h"
 #include "cli/verbs/verb_gpu.h"
@@ -315,26 +316,56 @@ static int print_advice(struct cli *cli, const struct json *advice)
     return print_table_end(&table);
 }
 
+/* The array has a row for each kind, so the advice on keys is a member of its row. */
+static void print_advice_json(struct cli *cli, const struct json *list, const struct json *keys)
+{
+    const struct json *item;
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, cli->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_array(&w);
+    for (struct json_iter iter = json_iter(json_get(list, "advice"));
+         json_next(&iter, NULL, &item);) {
+        jw_object(&w);
+        (void)jw_members(&w, item, NULL);
+        if (str_is(json_text(item, "kind"), "advise-layout")) {
+            jw_put_object(&w, "layout");
+            (void)jw_members(&w, json_get(list, "layout"), (const char *const[]){"advice", NULL});
+            if (keys != NULL)
+                jw_put_value(&w, "advice", keys);
+            jw_end(&w);
+        }
+        jw_end(&w);
+    }
+    jw_end(&w);
+    print_json(cli, buf_view(&text));
+}
+
 int cli_table_advise(struct cli *cli)
 {
-    const char *named = client_warehouse_given(cli);
+    const struct json *list = NULL, *keys = NULL;
     struct client client;
-    struct reply reply;
     struct name name;
     if (args_has(cli->args, "for"))
         return gpu_advise(cli);
     int exit_code = verb_begin(cli, true, &name, &client);
     if (exit_code != CLI_OK)
         return exit_code;
-    struct str warehouse = named != NULL ? str_from(named) : str_from_pos(client.remote.prefix, 1);
-    struct str path = arena_printf(cli->arena, "/warehouse/%.*s%.*s/advice", STR_ARG(warehouse),
-                                   STR_ARG(client_object_path(&client, &name, "tables")));
-    exit_code = client_manage(cli, "GET", path, STR(""), &reply);
+    exit_code = layout_ask(&client, &name, &list);
+    if (exit_code == CLI_OK)
+        exit_code = layout_find_advice(cli, list, &keys);
+    const struct json *layout = json_get(list, "layout");
     if (exit_code == CLI_OK && cli->format != CLI_TABLE) {
-        print_json_value(cli, json_get(reply.json, "advice"));
+        print_advice_json(cli, list, keys);
     } else if (exit_code == CLI_OK) {
-        exit_code = print_advice(cli, json_get(reply.json, "advice"));
-        partitions_print_worst(cli, &client, &name);
+        if (!args_has(cli->args, "where")) {
+            exit_code = print_advice(cli, json_get(list, "advice"));
+            partitions_print_worst(cli, &client, &name);
+        }
+        if (layout != NULL && !str_is(json_text(layout, "mode"), "none"))
+            layout_print_keys(cli, layout);
+        layout_print_advice(cli, layout, keys);
     }
     client_close(&client);
     return exit_code;

@@ -440,6 +440,15 @@ void remote_table_close(struct remote_table *table)
     table->store = NULL;
 }
 
+status remote_table_advice(struct remote *remote, const struct remote_table *table,
+                           struct arena *arena, struct diag *diag, struct remote_reply *out)
+{
+    struct str path = remote_object_path(remote, arena, &table->name, "tables");
+    TRY(TEXT_PRINTF(arena, path, diag, "/warehouse%.*s%.*s/advice", STR_ARG(remote->prefix),
+                    STR_ARG(path)));
+    return remote_manage(remote, "GET", path, STR(""), arena, diag, out);
+}
+
 /* --- snapshots --- */
 
 status remote_table_history(struct remote *remote, const struct remote_table *table,

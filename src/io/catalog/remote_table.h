@@ -68,6 +68,9 @@ void remote_table_close(struct remote_table *table);
  * table. */
 status remote_table_file(const struct remote_table *table, struct arena *arena, struct str location,
                          struct diag *diag, struct str *out);
+/* The management API's advice for a table that was loaded. */
+status remote_table_advice(struct remote *remote, const struct remote_table *table,
+                           struct arena *arena, struct diag *diag, struct remote_reply *out);
 /* The table's metadata as it is now, with all of its snapshots. */
 status remote_table_history(struct remote *remote, const struct remote_table *table,
                             struct arena *arena, struct diag *diag, const struct table **out);

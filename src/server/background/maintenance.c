@@ -103,6 +103,24 @@ void maintenance_note(struct maintenance *maintenance, const struct catalog_comm
         note(maintenance, commit->warehouse, &commit->ident, 0);
 }
 
+status maintenance_keep_result(struct catalog_context *catalog, struct jobs_context *jobs,
+                               uint64_t id, struct catalog_commit *out)
+{
+    const struct json *input = NULL, *result = NULL;
+    struct jobs_task task;
+    TRY(jobs_get_task(jobs, id, &task));
+    bool is_advice = str_is(task.work.kind, jobs_kind_name(JOBS_KIND_LAYOUT));
+    if ((!is_advice && !str_is(task.work.kind, jobs_kind_name(JOBS_KIND_COMPACT))) ||
+        !is_ok(json_parse_document(catalog->arena, task.work.input, NULL, &input)) ||
+        !is_ok(json_parse_document(catalog->arena, task.result, NULL, &result)) ||
+        !is_ok(catalog_ident_read(input, "table", "a task", catalog->arena, NULL, &out->ident)))
+        return OK;
+    out->warehouse = json_text(input, "warehouse");
+    return is_advice ? table_layout_advised(catalog, input, result,
+                                            !jobs_name_is_reserved(task.work.unique))
+                     : OK;
+}
+
 /* --- one table --- */
 
 struct visit {
@@ -185,6 +203,17 @@ static status submit(struct visit *visit, enum maintenance_kind kind, struct job
     return jobs_submit(jobs, &work, 0, &visit->made[kind]);
 }
 
+/* A stream gets such a task every few seconds, and tasks are kept for a week. */
+static status forget_early(struct jobs_context *jobs, uint64_t id)
+{
+    struct jobs_task task;
+    status found = jobs_get_task(jobs, id, &task);
+    if (found.code != STATUS_NOT_FOUND)
+        return is_ok(found) && task.state == JOBS_DONE ? jobs_forget(jobs, id) : found;
+    diag_reset(jobs->diag);
+    return OK;
+}
+
 /* Checks again what is due in the log entry that makes the tasks, so none is made twice (C2). */
 static status decide(struct command *command, struct command_context *context)
 {
@@ -197,6 +226,9 @@ static status decide(struct command *command, struct command_context *context)
     const struct jobs_task *compaction = &visit->made[MAINTENANCE_COMPACT];
     if (compaction->id != 0 && visit->needs.marks.parked != 0) /* they would pile up */
         TRY(jobs_forget(&context->jobs, visit->needs.marks.parked));
+    if (compaction->id != 0 && visit->needs.marks.early_task != 0 &&
+        visit->needs.marks.early_task != visit->needs.marks.parked)
+        TRY(forget_early(&context->jobs, visit->needs.marks.early_task));
     if (compaction->id != 0)
         catalog_maintenance_made(&visit->needs, compaction->id, compaction->attempt > 0);
     return visit->needs.has_new_marks ? catalog_maintenance_decide(&context->catalog, &visit->needs)

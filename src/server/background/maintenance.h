@@ -20,3 +20,9 @@ status maintenance_find(struct catalog_context *context, struct str warehouse,
 /* Notes a commit that this node has made to the table. Any thread; takes a few nanoseconds if the
  * table is noted already. NULL is fine. */
 void maintenance_note(struct maintenance *maintenance, const struct catalog_commit *commit);
+
+struct jobs_context;
+/* Keeps what the rules need of a task that is done. If its table may need more now, `out` gets the
+ * table's name, for maintenance_note once the change is committed. */
+status maintenance_keep_result(struct catalog_context *catalog, struct jobs_context *jobs,
+                               uint64_t id, struct catalog_commit *out);

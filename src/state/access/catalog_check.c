@@ -415,6 +415,7 @@ static status check_operation(struct check *check)
     case CATALOG_TABLE_SIGN:
     case CATALOG_TABLE_PLAN:
     case CATALOG_TABLE_TASKS:
+    case CATALOG_TABLE_METRICS:
     case CATALOG_VIEW_LOAD: return check_load(check);
     default: return access_check_rule(check->access, &check->warehouse, &request->ident);
     }

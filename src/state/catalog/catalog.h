@@ -221,11 +221,14 @@ struct catalog_response {
     bool replayed;         /* answered from an idempotency record */
     bool had_happened;     /* a commit whose snapshots the tables have already (table_replay.c) */
     /*
-     * The only member that a failure sets (COMMIT_FAILED). Not 0: the commit is an append that can
+     * The first member that a failure sets (COMMIT_FAILED). Not 0: the commit is an append that can
      * be put after the commit that was first (append_race.h). All such commits to a table have the
      * same number. Such a failure is not recorded.
      */
     uint64_t follows;
+    /* Likewise. Not 0: the append could follow if this table allowed it. */
+    uint64_t lost_table;
+    uint32_t lost_warehouse;
 };
 
 /*

@@ -152,7 +152,7 @@ static status run_and_record(struct catalog_context *context, const struct catal
     /* A failed request must leave none of its changes in the batch (D1). */
     ASSERT(kv_batch_mark(context->batch) == mark);
     if (result.code == STATUS_COMMIT_FAILED)
-        made->follows = append__follows(context, request, warehouse);
+        append__find_race(context, request, warehouse, made);
     if (made->follows != 0 || !keyed || !idempotency__is_final(result))
         return result;
     status recorded = idempotency__record_failure(context, warehouse, request, result);
@@ -181,7 +181,7 @@ status catalog_mutate(struct catalog_context *context, const struct catalog_requ
     struct catalog_warehouse warehouse;
     struct catalog_response made = {0};
     bool found = false;
-    out->follows = 0;
+    out->follows = out->lost_table = 0;
     TRY(warehouse_find(context, request, &warehouse));
     bool keyed = request->has_idempotency_key && context->options->idempotency_lifetime_ms > 0;
     if (keyed) {
@@ -196,6 +196,8 @@ status catalog_mutate(struct catalog_context *context, const struct catalog_requ
         TRY(hive__take_request(context, &warehouse, &own));
         status result = run_and_record(context, &own, &warehouse, keyed, &made);
         out->follows = is_ok(result) ? 0 : made.follows;
+        out->lost_table = made.lost_table;
+        out->lost_warehouse = made.lost_warehouse;
         TRY(result);
     }
     *out = made;

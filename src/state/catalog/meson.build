@@ -33,6 +33,7 @@ catalog_lib = static_library('catalog',
   'removal/overlapping_tables.c', 'removal/owner.c',
   'removal/restored.c', 'removal/commit_check.c', 'removal/sharers.c', 'removal/table_files.c',
   'removal/undrop.c', 'removal/undrop_restore.c',
+  'maintenance/maintenance_clustering.c', 'maintenance/table_layout.c', 'maintenance/workload.c',
   'table/append_race.c', 'table/packs.c', 'table/table_build.c', 'table/table_commit.c',
   'table/table_create.c', 'table/table_expired.c', 'table/table_fragment.c', 'table/table_header.c',
   'table/client_settings.c',
@@ -51,6 +52,6 @@ catalog_lib = static_library('catalog',
   'view/view_catalogs.c', 'view/view_version.c',
   'warehouse/location.c', 'warehouse/warehouse.c', 'warehouse/warehouse_change.c',
   include_directories: src_inc, dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep,
-  rewrite_dep, zstd_dep], override_options: busy_code)
+  rewrite_dep, clustering_dep, zstd_dep], override_options: busy_code)
 catalog_dep = declare_dependency(link_with: catalog_lib, include_directories: src_inc,
-  dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep, rewrite_dep])
+  dependencies: [base_dep, kv_dep, schema_dep, delta_dep, hive_dep, rewrite_dep, clustering_dep])

@@ -85,9 +85,9 @@ status transaction__place(struct catalog_context *context,
                           const struct catalog_ident *ident, const struct json *requirements,
                           struct catalog__place *out_place, uint64_t *out_id);
 
-/* table/append_race.c: the value of catalog_response.follows for a refused commit. */
-uint64_t append__follows(struct catalog_context *context, const struct catalog_request *request,
-                         const struct catalog_warehouse *warehouse);
+/* table/append_race.c: sets `follows` and `lost_table` for a refused commit. */
+void append__find_race(struct catalog_context *context, const struct catalog_request *request,
+                       const struct catalog_warehouse *warehouse, struct catalog_response *out);
 
 /* namespace_properties.c */
 /* Writes the properties of a create request as an object; values are strings, `location` is

@@ -339,6 +339,7 @@ const char *maintenance_kind_name(enum maintenance_kind kind)
         [MAINTENANCE_TIERS] = JOBS_KIND_TIERS,
         [MAINTENANCE_ORPHANS] = JOBS_KIND_ORPHANS,
         [MAINTENANCE_STATISTICS] = JOBS_KIND_STATISTICS,
-        [MAINTENANCE_VERIFY] = JOBS_KIND_VERIFY};
+        [MAINTENANCE_VERIFY] = JOBS_KIND_VERIFY,
+        [MAINTENANCE_LAYOUT] = JOBS_KIND_LAYOUT};
     return jobs_kind_name(ids[kind]);
 }

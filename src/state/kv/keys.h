@@ -142,6 +142,7 @@
  *   b <snapshot:i64>   partition statistics        k <key id>       encryption key
  *   v <version:i32>    view version (views only)
  *   c                  the maintenance that was decided for it: JSON (maintenance_rules.c)
+ *   w                  its queries (workload.c)    y                its layout (table_layout.c)
  *   D                  the state of its Delta log  e <version:u64>  a commit of a Delta client
  *   B                  how much of it is in the rows B   O <wh:u32> <id:u64>  a revoked borrower
  *   j                  why its files go (cause.c)  x [<n:u64>]      commit_check.c, added_names.c
@@ -235,6 +236,8 @@ enum key_part {
     PART_ENCRYPTION_KEY = 'k',
     PART_VIEW_VERSION = 'v',
     PART_MAINTENANCE = 'c',
+    PART_WORKLOAD = 'w',
+    PART_LAYOUT = 'y',
     PART_BORROWING = 'B',
     PART_REVOKED = 'O',
     PART_CAUSE = 'j',

@@ -18,7 +18,8 @@
 /* clang-format off */
 static const char own_sheet[] =
     "{\"date\":\"2026-09-20\",\"currency\":\"USD\","
-    "\"cpu-hour\":0.048,\"gpu-hour\":0.95,\"node-hour\":0.096,\"disk-gib-month\":0.08,\"stores\":{"
+    "\"cpu-hour\":0.048,\"gpu-hour\":0.95,\"node-hour\":0.096,\"disk-gib-month\":0.08,"
+    "\"scanned-tib\":5,\"stores\":{"
     STORE("file", 0, 0, CLASS("hot", 0.08, 0, 0, 0, 0)) ","
     STORE("s3", 0.0004, 0.005,
           CLASS("hot", 0.023, 0, 0.005, 0, 0) ","
@@ -38,6 +39,7 @@ static const char own_sheet[] =
 /* clang-format on */
 
 static const char *const store_names[PRICES_STORES] = {"file", "s3", "gcs", "azure"};
+enum { SCANNED_TIB_DEFAULT = 5 };
 static const double PRICE_MAX = 1000000000000;
 
 /* --- parsing --- */
@@ -118,14 +120,17 @@ static bool is_currency(struct str text)
 
 status prices_parse(const struct json *sheet, struct diag *diag, struct prices *out)
 {
-    const struct member members[] = {{"cpu-hour", &out->cpu_hour},
-                                     {"gpu-hour", &out->gpu_hour},
-                                     {"node-hour", &out->node_hour},
-                                     {"disk-gib-month", &out->disk_gib_month},
-                                     {"date", NULL},
-                                     {"currency", NULL},
-                                     {"stores", NULL}};
+    const struct member members[] = {
+        {"cpu-hour", &out->cpu_hour},
+        {"gpu-hour", &out->gpu_hour},
+        {"node-hour", &out->node_hour},
+        {"disk-gib-month", &out->disk_gib_month},
+        {"date", NULL},
+        {"currency", NULL},
+        {"stores", NULL},
+        {"scanned-tib", json_get(sheet, "scanned-tib") != NULL ? &out->scanned_tib : NULL}};
     struct member stores[PRICES_STORES];
+    out->scanned_tib = SCANNED_TIB_DEFAULT;
     TRY(read_members(sheet, "sheet", members, COUNTOF(members), diag));
     if (!json_as_str(json_get(sheet, "date"), &out->date) || !is_date(out->date))
         return FAIL(diag, INVALID, "the price sheet needs a \"date\" such as \"2027-01-31\"");

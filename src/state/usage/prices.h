@@ -24,6 +24,7 @@ struct prices {
     struct str date;
     struct str currency;
     double cpu_hour, gpu_hour, node_hour, disk_gib_month;
+    double scanned_tib; /* what an engine costs for the bytes that its queries read */
     struct store_prices stores[PRICES_STORES];
 };
 

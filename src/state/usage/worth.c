@@ -71,6 +71,13 @@ struct compaction_worth worth_of_compaction(const struct prices *prices,
     return worth;
 }
 
+double worth_of_sort(const struct prices *prices, const struct compaction_worth *compaction)
+{
+    /* Sorting takes about as long as decoding and encoding. */
+    return compaction->work + compaction->old_files +
+           (double)compaction->cpu_seconds * prices->cpu_hour / 3600;
+}
+
 struct move_worth worth_of_move(const struct move_facts *facts)
 {
     const struct class_prices *from = facts->from;

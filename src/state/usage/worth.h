@@ -39,6 +39,9 @@ struct compaction_worth worth_of_compaction(const struct prices *prices,
                                             const struct store_prices *store,
                                             const struct compaction_facts *facts);
 
+/* All that the same compaction costs if it also sorts the rows. */
+double worth_of_sort(const struct prices *prices, const struct compaction_worth *compaction);
+
 /* --- a move to a colder class --- */
 
 struct move_facts {

@@ -64,6 +64,8 @@ static void count_planned(struct compact_job *job, const struct compact_plan *pl
         report->removed_files += plan->groups[i].file_count;
         report->removed_bytes += plan->groups[i].size_bytes;
         report->added_files += plan->groups[i].outputs;
+        report->clustered_bytes +=
+            plan->groups[i].files->cluster != NULL ? plan->groups[i].size_bytes : 0;
     }
 }
 
@@ -120,11 +122,18 @@ static status check_writable(struct compact_job *job, struct diag *diag)
 static status read_rules(struct compact_job *job, const struct scope *scope, struct diag *diag)
 {
     struct compact_rules *rules = &job->rules;
-    TRY(compact_rules_read(job->task->input, job->table.metadata->properties, diag, rules));
+    bool is_usual = json_is_null(json_get(job->task->input, "strategy"));
+    if (job->layout == NULL && is_usual && job->sweeps == NULL)
+        TRY(compact_ask_layout(job->task, &job->table, diag, &job->layout));
+    const struct clustering_keys keys =
+        clustering_keys_get(job->layout, job->table.metadata->schema);
+    TRY(compact_rules_read(job->task->input, job->table.metadata->properties, keys.count > 0, diag,
+                           rules));
+    rules->keys = keys;
     bool is_own = job->listing == NULL && job->sweeps == NULL; /* else an engine does the work */
     rules->is_for_gpu &= is_own;
-    rules->keeps_order = is_own && job->table.metadata->sort_order != NULL &&
-                         json_is_null(json_get(job->task->input, "strategy"));
+    rules->keeps_order =
+        keys.count > 0 || (is_own && is_usual && job->table.metadata->sort_order != NULL);
     rules->bytes_max = u64_min(rules->bytes_max, scope->spent_max);
     rules->bytes_max -= u64_min(rules->bytes_max, job->report.spent_bytes);
     if (rules->files_max != UINT64_MAX)

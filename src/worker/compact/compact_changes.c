@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * compact_changes.c - the partitions that a compaction with `limits` may touch: those that have got
- * a delete file, or a data file that the rules would rewrite, since a given snapshot.
+ * a delete file, or a data file that the rules may rewrite, since a given snapshot.
  *
  * A partition too many costs only a look. One too few stays as it is until it changes again.
  */
@@ -36,7 +36,8 @@ static status note(void *context, const struct scan_file *file, struct diag *dia
                                                   !compact_was_laid_out(entry->path)};
     struct scan_partition *added;
     if (!is_new(changes, entry->snapshot_id, entry->sequence_number) ||
-        (entry->content == MANIFEST_FILE_DATA && !compact_is_candidate(changes->rules, &data)))
+        (entry->content == MANIFEST_FILE_DATA && changes->rules->keys.count == 0 &&
+         !compact_is_candidate(changes->rules, &data)))
         return OK;
     changes->is_all |=
         entry->content == MANIFEST_FILE_EQUALITY_DELETES && !file->spec->is_partitioned;

@@ -105,5 +105,7 @@ status compact_choose(struct compact_job *job, const struct scan_partitions *par
     }
     if (job->rules.is_for_gpu)
         TRY(compact_find_unfit(job, files, count, diag));
+    if (job->rules.keys.count > 0)
+        TRY(compact_cluster(job, files, &count, arena, diag));
     return compact_plan_make(&job->rules, files, count, arena, diag, out);
 }

@@ -216,8 +216,10 @@ static void add_up(struct compact_report *report, const struct compact_made *mad
 {
     report->removed_files += made->input_count;
     report->added_files += made->output_count;
-    for (size_t i = 0; i < made->input_count; i++)
+    for (size_t i = 0; i < made->input_count; i++) {
         report->removed_bytes += made->inputs[i]->size_bytes;
+        report->clustered_bytes += made->is_for_keys ? made->inputs[i]->size_bytes : 0;
+    }
     for (size_t i = 0; i < made->output_count; i++)
         report->added_bytes += (uint64_t)made->outputs[i].size_bytes;
 }

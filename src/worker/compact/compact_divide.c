@@ -294,7 +294,11 @@ status compact_divide_plan(struct compact_job *job, const struct compact_plan *p
     for (size_t i = 0; i < plan->group_count; i++)
         has_two |= !str_eq(plan->groups[i].files->partition, plan->groups->files->partition);
     bool is_much = has_two && bytes / 2 >= job->rules.part_bytes && !job->dry_run;
-    if (!(is_much || wants_engine(job, bytes)) || !may_share(job) || compact_lacks_row_ids(job))
+    if (!may_share(job) || compact_lacks_row_ids(job))
+        return OK;
+    if (!job->dry_run && !wants_engine(job, bytes) && compact_has_large_partition(job, plan))
+        return compact_share_groups(job, plan, diag, out);
+    if (!is_much && !wants_engine(job, bytes))
         return OK;
     begin(&divider, job, diag);
     forget_findings(&job->report);
@@ -335,8 +339,8 @@ static bool may_have_work(const struct compact_rules *rules, const struct table_
                           const struct partition_health *own)
 {
     bool is_leaving = rules->changes_spec && own->partition->spec->id != rules->output_spec;
-    return rules->rewrite_all || rules->is_for_gpu || is_leaving || table->has_global_deletes ||
-           own->delete_files > 0 || own->large_files > 0 ||
+    return rules->rewrite_all || rules->is_for_gpu || rules->keys.count > 0 || is_leaving ||
+           table->has_global_deletes || own->delete_files > 0 || own->large_files > 0 ||
            (own->small_files > 1 &&
             (own->small_files >= rules->min_input_files || own->small_bytes > rules->target_bytes));
 }

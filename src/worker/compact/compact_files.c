@@ -5,7 +5,6 @@
 #include "io/net/parallel.h"
 #include "io/object_store/transfer.h"
 #include "table/parquet/bloom.h"
-#include "table/parquet/metrics.h"
 #include "table/parquet/offset_index.h"
 #include "table/parquet/relabel.h"
 #include "table/parquet/splice.h"
@@ -162,6 +161,30 @@ out:
     return result;
 }
 
+void compact_write_order(const struct clustering_keys *keys, struct buf *out)
+{
+    buf_str(out, STR("{\"fields\":["));
+    for (size_t i = 0; i < keys->count; i++)
+        buf_printf(out,
+                   "%s{\"source-id\":%d,\"transform\":\"identity\",\"direction\":\"asc\","
+                   "\"null-order\":\"nulls-first\"}",
+                   i > 0 ? "," : "", keys->ids[i]);
+    buf_str(out, STR("]}"));
+}
+
+status compact_plan_metrics(const struct table *table, const struct clustering_keys *keys,
+                            struct arena *arena, struct diag *diag, struct metrics_plan *out)
+{
+    const struct json *order = table->sort_order;
+    struct buf text;
+    if (keys->count > 0) {
+        buf_init(&text, arena, SIZE_MAX);
+        compact_write_order(keys, &text);
+        TRY(json_parse_buf(&text, diag, &order));
+    }
+    return metrics_plan_create(arena, table->schema, table->properties, order, diag, out);
+}
+
 status compact_describe(const struct compact_job *job, const struct parquet_file *file,
                         struct str path, const struct scan_partition *partition,
                         struct arena *arena, struct diag *diag, struct data_file *out)
@@ -173,8 +196,7 @@ status compact_describe(const struct compact_job *job, const struct parquet_file
                               .partition = partition->values,
                               .partition_count = partition->count};
     struct metrics_plan plan;
-    TRY(metrics_plan_create(arena, job->table.metadata->schema, job->table.metadata->properties,
-                            job->table.metadata->sort_order, diag, &plan));
+    TRY(compact_plan_metrics(job->table.metadata, &job->rules.keys, arena, diag, &plan));
     return parquet_metrics(arena, file, &plan, diag, out);
 }
 
@@ -190,7 +212,10 @@ status compact_made_init(const struct compact_job *job, const struct compact_gro
 {
     size_t count = group->file_count;
     ASSERT(count > 0);
-    *out = (struct compact_made){.way = group->way, .input_count = count, .arena = arena};
+    *out = (struct compact_made){.way = group->way,
+                                 .is_for_keys = group->files->cluster != NULL,
+                                 .input_count = count,
+                                 .arena = arena};
     out->inputs = ARENA_ARRAY(arena, const struct compact_source *, count);
     out->first_rows = ARENA_ARRAY(arena, int64_t, count);
     out->deleted = ARENA_ARRAY(arena, struct positions, count);

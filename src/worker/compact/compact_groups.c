@@ -57,7 +57,7 @@ static status run_group(struct compact_job *job, const struct compact_group *gro
     *out_done = is_ok(result);
     if (is_ok(result))
         return OK;
-    if (group->way == COMPACT_SORT && job->rules.keeps_order &&
+    if (group->way == COMPACT_SORT && job->rules.keeps_order && group->files->cluster == NULL &&
         (result.code == STATUS_UNSUPPORTED || result.code == STATUS_NOSPACE ||
          result.code == STATUS_NOMEM)) { /* G4 */
         struct compact_group plain = *group;

@@ -21,14 +21,14 @@ struct bring {
  * A partition column may be missing in files that another system wrote into folders like day=1.
  * Then its value is only in the manifest.
  */
-static status write_constants(const struct bring *bring, const struct scan_partition *partition,
-                              struct str *out)
+status compact_write_constants(const struct scan_partition *partition, struct arena *arena,
+                               struct diag *diag, struct str *out)
 {
     const struct scan_spec *spec = partition->spec;
     struct json_writer w;
     struct buf json;
     ASSERT(partition->count == spec->part_count);
-    buf_init(&json, bring->arena, 1 << 20);
+    buf_init(&json, arena, 1 << 20);
     json_writer_init(&w, &json);
     jw_object(&w);
     for (size_t i = 0; i < spec->part_count; i++) {
@@ -40,7 +40,7 @@ static status write_constants(const struct bring *bring, const struct scan_parti
         if (part->transform.kind != LAKE_IDENTITY || !part->known ||
             (!is_null && !lake_value_from_datum(part->type, &partition->values[i], &value)))
             continue;
-        buf_init(&text, bring->arena, 1 << 20);
+        buf_init(&text, arena, 1 << 20);
         if (is_null) /* null, and not the column's default */
             buf_str(&text, STR("null"));
         else
@@ -50,7 +50,7 @@ static status write_constants(const struct bring *bring, const struct scan_parti
     }
     jw_end(&w);
     *out = buf_view(&json);
-    return buf_finish(&json, "a partition's values", bring->diag);
+    return buf_finish(&json, "a partition's values", diag);
 }
 
 static status fetch_input(void *context, size_t index, struct diag *diag)
@@ -72,7 +72,7 @@ static status fetch_inputs(struct bring *bring)
         largest = u64_max(largest, made->inputs[i]->size_bytes);
         if (made->inputs[i]->partition != partition) {
             partition = made->inputs[i]->partition;
-            TRY(write_constants(bring, partition, &constants));
+            TRY(compact_write_constants(partition, bring->arena, bring->diag, &constants));
         }
         bring->inputs[i] = (struct engine_input){
             .path = arena_printf(bring->arena, "%s/in-%zu.parquet", bring->folder, i),

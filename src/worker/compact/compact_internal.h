@@ -8,6 +8,7 @@
 #include "table/iceberg/positions.h"
 #include "table/iceberg/snapshot_write.h"
 #include "table/parquet/gpu_layout.h"
+#include "table/parquet/metrics.h"
 #include "table/rewrite/file_census.h"
 #include "worker/compact/compact_plan.h"
 #include "worker/compact/compact_snapshot.h"
@@ -33,7 +34,8 @@ struct compact_report {
     uint64_t groups_lost;         /* their inputs left the table meanwhile: planned again */
     uint64_t removed_files, removed_bytes, added_files, added_bytes;
     uint64_t removed_delete_files;
-    uint64_t unfit_files; /* added ones that do not have the table's layout */
+    uint64_t clustered_bytes; /* of the removed ones, those that were rewritten for the keys */
+    uint64_t unfit_files;     /* added ones that do not have the table's layout */
     uint64_t program_groups, gpu_groups, encoded_groups; /* by the rewriter; on a GPU; once more */
     uint64_t commits, retries;
     uint64_t spent_bytes; /* of all groups that were run, also by earlier attempts */
@@ -72,6 +74,7 @@ struct compact_job {
     struct remote_table table; /* as it was when the plan was made */
     struct compact_view view;
     struct compact_rules rules;
+    const struct json *layout; /* from compact_ask_layout */
     struct compact_snapshot snapshot;
     /* For statistics: the snapshot leaves out the files that this snapshot has added, and has only
      * the deletes of the others. May be NULL. */
@@ -108,6 +111,7 @@ struct compact_job {
  */
 struct compact_made {
     enum compact_way way;
+    bool is_for_keys;
     const struct compact_source **inputs;
     size_t input_count;
     size_t *by_path; /* inputs in the order of their paths */
@@ -187,6 +191,7 @@ struct compact_piece {
     struct str partitions; /* JSON for scan_partitions_read */
     uint64_t bytes_max;    /* its share of `limits` */
     bool is_for_engine;
+    struct str groups; /* JSON for compact_take_groups; empty: it chooses its own */
 };
 struct compact_pieces {
     struct compact_piece *items; /* in the task's arena */
@@ -204,6 +209,26 @@ status compact_divide_plan(struct compact_job *job, const struct compact_plan *p
 uint64_t compact_plan_bytes(const struct compact_plan *plan);
 /* For work that stays with tarn's workers: says why, if it has the size for an engine. */
 void compact_tell_if_kept(const struct compact_job *job, uint64_t bytes);
+
+/* compact_cluster.c: the management API's object Layout, with the table's keys. */
+status compact_ask_layout(struct worker_task *task, const struct remote_table *table,
+                          struct diag *diag, const struct json **out);
+/* Copies a file's bounds of each key into the arena. */
+status compact_keep_ranges(const struct compact_job *job, const struct manifest_entry *entry,
+                           struct arena *arena, struct diag *diag, struct scan_range **out);
+/* Sets `spread` and `cluster` of the files, and puts them into another order. A part with groups
+ * keeps only their files. */
+status compact_cluster(struct compact_job *job, struct compact_file *files, size_t *in_count,
+                       struct arena *arena, struct diag *diag);
+
+/* compact_cluster_parts.c: whether one partition has enough groups for several workers. */
+bool compact_has_large_partition(const struct compact_job *job, const struct compact_plan *plan);
+status compact_share_groups(struct compact_job *job, const struct compact_plan *plan,
+                            struct diag *diag, struct compact_pieces *out);
+/* In a part: sets `cluster` of the files that its groups name. */
+status compact_take_groups(const struct compact_job *job, const struct json *groups,
+                           struct compact_file *files, size_t *in_count, struct arena *arena,
+                           struct diag *diag);
 
 /* compact_parts.c: makes a task of each piece, and waits for them by worker_task_wait. OK: there
  * are too many pieces, so the caller must do them itself. */
@@ -249,6 +274,11 @@ status compact_read_page_index(const struct compact_job *job, struct str path, s
  * filters and an offset index. `file` is its footer, before and after. */
 status compact_finish_footer(const struct compact_job *job, const char *path, struct arena *arena,
                              struct diag *diag, struct parquet_file *file);
+/* Which columns of new files get bounds. Keys do, like the columns of a sort order. */
+status compact_plan_metrics(const struct table *table, const struct clustering_keys *keys,
+                            struct arena *arena, struct diag *diag, struct metrics_plan *out);
+/* Writes the keys as Iceberg's sort order. */
+void compact_write_order(const struct clustering_keys *keys, struct buf *out);
 /* Makes the manifest entry of a new file. */
 status compact_describe(const struct compact_job *job, const struct parquet_file *file,
                         struct str path, const struct scan_partition *partition,
@@ -280,6 +310,10 @@ status compact_collect_deletes(const struct compact_job *job, const struct compa
  * made->deleted, and what `work` needs to know of these files. */
 status compact_bring(struct compact_job *job, struct compact_made *made, const char *folder,
                      struct arena *arena, struct diag *diag, struct engine_rewrite *work);
+
+/* The `constants` of struct engine_input. */
+status compact_write_constants(const struct scan_partition *partition, struct arena *arena,
+                               struct diag *diag, struct str *out);
 
 /* compact_places.c: puts rows into partitions of another spec; a "place" is the number of such a
  * partition. UNSUPPORTED: the spec has an unknown transform. */

@@ -26,6 +26,13 @@ static void write_group(struct compact_job *job, const struct compact_group *gro
     jw_put_i64(w, "spec-id",
                job->rules.changes_spec ? job->rules.output_spec : group->files->spec_id);
     jw_put_u64(w, "outputs", group->outputs);
+    if (job->rules.keys.count > 0) {
+        const struct clustering_group *cluster = group->files->cluster;
+        clustering_keys_put(&job->rules.keys, job->table.metadata->schema, w);
+        jw_put_str(w, "mark",
+                   clustering_mark(&job->rules.keys, cluster != NULL ? cluster->spread : 1,
+                                   &job->view.arena));
+    }
     jw_put_array(w, "partitions");
     for (size_t i = 0; i < group->file_count; i++) {
         const struct scan_partition *partition = sources[group->files[i].index].partition;
@@ -123,6 +130,7 @@ status compact_list_groups(struct compact_job *job, const struct compact_plan *p
         report->removed_files += group->file_count;
         report->removed_bytes += group->size_bytes;
         report->spent_bytes += group->size_bytes;
+        report->clustered_bytes += group->files->cluster != NULL ? group->size_bytes : 0;
         report->added_files += group->outputs;
     }
     return worker_task_check(job->task, diag);

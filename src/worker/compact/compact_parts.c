@@ -80,6 +80,8 @@ status compact_share(struct compact_job *job, const struct compact_pieces *piece
         struct buf text;
         buf_init(&text, job->task->arena, SIZE_MAX);
         buf_printf(&text, "{\"partitions\":%.*s", STR_ARG(piece->partitions));
+        if (piece->groups.size > 0)
+            buf_printf(&text, ",\"groups\":%.*s", STR_ARG(piece->groups));
         if (piece->is_for_engine)
             buf_str(&text, STR(",\"engine\":true"));
         if (job->rules.has_limits)

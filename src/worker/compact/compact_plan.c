@@ -10,6 +10,9 @@
  * empty plan.
  * P3  Files keep the order of their commits, so that data that was written together stays together.
  * P4  If not all groups fit into `max-bytes`, those that save most files per byte come first.
+ *
+ * Tiers: an automatic compaction leaves a file that is much larger than all later ones together.
+ *     Otherwise a stream would have the same rows rewritten every few seconds.
  */
 #include "worker/compact/compact_plan.h"
 
@@ -45,8 +48,12 @@ static bool is_leaving(const struct compact_rules *rules, const struct compact_f
 
 bool compact_is_candidate(const struct compact_rules *rules, const struct compact_file *file)
 {
-    return rules->rewrite_all || is_leaving(rules, file) || file->size_bytes < rules->min_bytes ||
-           is_too_large(rules, file) || is_heavy(rules, file) || file->is_unfit;
+    /* Sorted files of a fair size would lose their narrow bounds if they were merged. */
+    uint64_t min_bytes =
+        u64_min(rules->min_bytes, file->spread > 1 ? rules->target_bytes / 4 : UINT64_MAX);
+    return rules->rewrite_all || is_leaving(rules, file) || file->size_bytes < min_bytes ||
+           file->cluster != NULL || is_too_large(rules, file) || is_heavy(rules, file) ||
+           file->is_unfit;
 }
 
 uint64_t compact_outputs(const struct compact_rules *rules, uint64_t size_bytes)
@@ -102,7 +109,8 @@ static bool makes_progress(const struct compact_rules *rules, const struct run *
 static bool is_worth_it(const struct compact_rules *rules, const struct run *run,
                         enum compact_left *out_why)
 {
-    if (rules->rewrite_all || run->heavy || run->unfit || is_leaving(rules, run->files))
+    if (rules->rewrite_all || run->heavy || run->unfit || is_leaving(rules, run->files) ||
+        run->files->cluster != NULL)
         return true;
     *out_why = COMPACT_LEFT_FEW;
     if (!(run->count > 1 &&
@@ -183,14 +191,36 @@ static void add_splices(struct planner *planner, const struct run *run)
     }
 }
 
+/* How many of the first files stay for their size. */
+static size_t count_upper_tiers(const struct compact_rules *rules, const struct run *run)
+{
+    enum { TIER_FACTOR = 4, TIER_BYTES_MIN = 1 << 20 };
+    uint64_t later = run->bytes;
+    size_t count = 0;
+    if (!rules->has_limits || rules->rewrite_all || rules->sort || run->files->cluster != NULL)
+        return 0;
+    for (; count + 1 < run->count; count++) {
+        const struct compact_file *file = &run->files[count];
+        later -= file->size_bytes;
+        if (file->size_bytes < TIER_BYTES_MIN || file->size_bytes / TIER_FACTOR < later ||
+            file->size_bytes >= rules->min_bytes || file->delete_files > 0 || file->is_unfit ||
+            is_leaving(rules, file))
+            break;
+    }
+    return count;
+}
+
 /* `is_cut_short`: the run has no more files because of `max-bytes`. */
 static void add_run(struct planner *planner, struct compact_file *files, size_t count,
                     bool is_cut_short)
 {
     struct run run = run_of(planner->rules, files, count);
     enum compact_left why = COMPACT_LEFT_FEW;
+    size_t kept = count_upper_tiers(planner->rules, &run);
+    planner->plan->left[COMPACT_LEFT_NO_GAIN] += kept;
+    run = run_of(planner->rules, files + kept, count - kept);
     if (!is_worth_it(planner->rules, &run, &why)) {
-        planner->plan->left[is_cut_short ? COMPACT_LEFT_LIMIT : why] += count;
+        planner->plan->left[is_cut_short ? COMPACT_LEFT_LIMIT : why] += run.count;
         return;
     }
     enum compact_way way = way_of(planner->rules, &run);
@@ -206,6 +236,9 @@ static int by_partition(const void *left, const void *right)
     if (a->spec_id != b->spec_id)
         return a->spec_id < b->spec_id ? -1 : 1;
     int order = str_cmp(a->partition, b->partition);
+    order = order != 0 ? order : COMPARE(a->cluster == NULL, b->cluster == NULL);
+    if (order == 0 && a->cluster != NULL)
+        order = COMPARE(a->cluster->number, b->cluster->number);
     order = order != 0 ? order : COMPARE(a->arrival, b->arrival);
     return order != 0 ? order : COMPARE(a->index, b->index);
 }
@@ -216,17 +249,23 @@ static bool belongs_to(const struct compact_rules *rules, const struct compact_f
                        const struct compact_file *file, bool is_keyed)
 {
     bool is_same = first->spec_id == file->spec_id && str_eq(first->partition, file->partition);
-    return is_same ||
+    return (is_same && first->cluster == file->cluster) ||
            (is_leaving(rules, first) && is_leaving(rules, file) && !is_keyed && !file->is_keyed);
 }
 
 /* A sort needs room on the disk. But a group that could not fill a file would merge too little. */
+uint64_t compact_sorted_bytes_max(const struct compact_rules *rules)
+{
+    return u64_min(rules->group_bytes_max, u64_max(rules->parted_bytes_max, rules->max_bytes));
+}
+
 static uint64_t group_bytes_max(const struct compact_rules *rules, const struct compact_file *first)
 {
     if (is_leaving(rules, first))
         return rules->parted_bytes_max;
-    uint64_t sorted_max = u64_max(rules->parted_bytes_max, rules->max_bytes);
-    return u64_min(rules->group_bytes_max, rules->keeps_order ? sorted_max : UINT64_MAX);
+    if (first->cluster != NULL)
+        return UINT64_MAX;
+    return rules->keeps_order ? compact_sorted_bytes_max(rules) : rules->group_bytes_max;
 }
 
 /* Groups neighbouring files by partition, so that data written together stays together (P1, P3). */

@@ -9,7 +9,7 @@
  * planning ends (the fixed point). And each group has the cheapest method: large row groups are
  * copied unchanged, others are decoded and written again.
  */
-#include "base/json.h"
+#include "table/clustering/groups.h"
 
 enum compact_way {
     COMPACT_SPLICE,  /* row groups copied, not decoded */
@@ -49,10 +49,11 @@ struct compact_rules {
     double delete_ratio;          /* delete-ratio-threshold */
     enum compact_job_order order; /* rewrite-job-order */
     bool rewrite_all;
-    bool is_for_gpu;   /* the table has write.layout=gpu */
-    bool sort;         /* strategy = sort */
-    bool keeps_order;  /* no strategy is given, and the table has a sort order */
-    bool changes_spec; /* output-spec-id is given: all files move to that spec */
+    bool is_for_gpu;             /* the table has write.layout=gpu */
+    bool sort;                   /* strategy = sort */
+    bool keeps_order;            /* no strategy is given, and the table has a sort order or keys */
+    struct clustering_keys keys; /* If there are some, they replace the sort order. */
+    bool changes_spec;           /* output-spec-id is given: all files move to that spec */
     int32_t output_spec;
     uint64_t parted_bytes_max; /* in a group that changes its spec, or keeps the order */
     /* A row group of at least this many bytes or rows is copied, not decoded. */
@@ -67,7 +68,9 @@ struct compact_rules {
 /* Reads the rules from a task's input and the table's properties; either may be NULL.
  * ILLEGAL_ARGUMENT: the message names the wrong option. */
 status compact_rules_read(const struct json *input, const struct json *properties,
-                          struct diag *diag, struct compact_rules *out);
+                          bool is_clustered, struct diag *diag, struct compact_rules *out);
+/* The largest group that is sorted without being asked for. */
+uint64_t compact_sorted_bytes_max(const struct compact_rules *rules);
 
 /* A live data file, as far as planning needs it. */
 struct compact_file {
@@ -83,6 +86,8 @@ struct compact_file {
     bool must_decode; /* has deletes that cannot be carried over to a copy */
     bool is_keyed;    /* has deletes by equality, which are for its partition */
     bool is_unfit;    /* for the table's layout */
+    uint64_t spread;  /* as in struct clustering_file */
+    const struct clustering_group *cluster; /* It is rewritten with these files. May be NULL. */
 };
 struct compact_group {
     enum compact_way way;

@@ -9,7 +9,8 @@
  *   "result"  what a dry run would answer
  *   "table"   its "snapshot-id", "data-files" and "bytes"
  *   "groups"  each with "spec-id" and "outputs" of its new files, the "partitions" of its files
- *             (scan_partition_write), and "files", each {"path": ..., "bytes": ...}
+ *             (scan_partition_write), and "files", each {"path": ..., "bytes": ...}. For a
+ *             clustered table also the keys, and the "mark" that the new files' paths must have.
  *   "target-file-size-bytes", "max-file-size-bytes", "max-file-group-size-bytes"
  *
  * A program of the user's may need no plan, and know options that this worker refuses. So a failure
@@ -126,8 +127,11 @@ static bool needs_plan(struct worker_task *task)
     (void)is_ok(remote_table_load(task->remote, task->arena, &ignored, &table));
     bool has_mapping =
         table.metadata != NULL && table_property(table.metadata, NAME_MAPPING_PROPERTY).size > 0;
+    const struct json *layout = NULL;
+    bool is_clustered = !is_ok(compact_ask_layout(task, &table, &ignored, &layout)) ||
+                        json_get(layout, CLUSTERING_OPTION) != NULL;
     remote_table_close(&table);
-    return has_mapping;
+    return has_mapping || is_clustered;
 }
 
 status worker_compact_by_program(struct worker_task *task, const char *path, struct diag *diag)

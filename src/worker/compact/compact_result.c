@@ -21,6 +21,7 @@ static const struct {
                NUMBER("engine-bytes", engine_bytes, false),
                NUMBER("rewritten-data-files", removed_files, true),
                NUMBER("rewritten-bytes", removed_bytes, true),
+               NUMBER("clustered-bytes", clustered_bytes, true),
                NUMBER("spent-bytes", spent_bytes, true),
                NUMBER("added-data-files", added_files, true),
                NUMBER("added-bytes", added_bytes, true),

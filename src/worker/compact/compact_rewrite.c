@@ -26,6 +26,7 @@ struct rewrite {
     struct arena censuses;
     struct compact_check check;
     struct str *paths; /* of the outputs, in the table's store */
+    struct str mark;   /* for their names, if they are sorted by the keys; else empty */
 };
 
 /* --- what the engine is told --- */
@@ -67,6 +68,25 @@ static status set_curve(struct rewrite *rewrite, struct str text)
     return OK;
 }
 
+static status set_keys(struct rewrite *rewrite)
+{
+    const struct clustering_keys *keys = &rewrite->job->rules.keys;
+    const struct clustering_group *cluster = rewrite->group->files->cluster;
+    struct engine_rewrite *work = &rewrite->work;
+    struct buf order;
+    buf_init(&order, rewrite->arena, SIZE_MAX);
+    compact_write_order(keys, &order);
+    work->order = keys->is_curve ? ENGINE_ORDER_CURVE : ENGINE_ORDER_SORT;
+    work->sort_order = buf_view(&order);
+    work->curve_ids = keys->ids;
+    work->curve_count = keys->count;
+    work->curve_stretches = cluster != NULL ? cluster->stretches : NULL;
+    work->splits_row_groups = true;
+    rewrite->mark = clustering_mark(keys, cluster != NULL ? cluster->spread : 1, rewrite->arena);
+    return rewrite->mark.data == NULL ? NO_MEMORY(rewrite->diag)
+                                      : buf_finish(&order, "a sort order", rewrite->diag);
+}
+
 static status set_order(struct rewrite *rewrite)
 {
     const struct json *order = rewrite->job->table.metadata->sort_order;
@@ -79,6 +99,8 @@ static status set_order(struct rewrite *rewrite)
     rewrite->work.moves = rewrite->made->moves = moves.data;
     if (!sorts)
         return OK;
+    if (rewrite->job->rules.keys.count > 0)
+        return set_keys(rewrite);
     struct str text = json_text(rewrite->job->task->input, "sort-order");
     if (str_starts(text, STR("zorder(")) && str_ends(text, STR(")")))
         return set_curve(rewrite, text);
@@ -126,6 +148,18 @@ static status run_program(void *context, struct str request, struct arena *arena
     return OK;
 }
 
+/* A stream's tiny files would become one row group, all of which each lookup had to decode. */
+static uint64_t skipped_rows_of(const struct rewrite *rewrite, uint64_t usual)
+{
+    enum { ROW_GROUPS = 8, ROWS_MIN = 16384 };
+    uint64_t rows = 0;
+    if (!rewrite->job->rules.has_limits || rewrite->job->rules.keys.count > 0)
+        return usual;
+    for (size_t i = 0; i < rewrite->group->file_count; i++)
+        rows += rewrite->group->files[i].rows;
+    return u64_min(usual, u64_max(rows / ROW_GROUPS, ROWS_MIN));
+}
+
 static status set_options(struct rewrite *rewrite)
 {
     struct compact_job *job = rewrite->job;
@@ -143,7 +177,7 @@ static status set_options(struct rewrite *rewrite)
     work->tracked = job->snapshot.tracked;
     work->target_size_bytes = rewrite->group->size_bytes / rewrite->group->outputs + 1;
     work->row_group_bytes = layout.row_group_bytes;
-    work->skipped_rows = layout.skipped_rows;
+    work->skipped_rows = skipped_rows_of(rewrite, layout.skipped_rows);
     work->dictionary_bytes = layout.dictionary_bytes;
     work->page_bytes = layout.page_bytes;
     work->page_rows = layout.page_rows;
@@ -231,9 +265,12 @@ static status keep_outputs(struct rewrite *rewrite)
     made->outputs = ARENA_ARRAY(rewrite->arena, struct data_file, count + 1);
     if (rewrite->paths == NULL || made->outputs == NULL)
         return NO_MEMORY(rewrite->diag);
+    struct str ending = str_from(rewrite->work.is_for_gpu ? COMPACT_GPU_ENDING : "parquet");
+    if (rewrite->mark.size > 0)
+        TRY(TEXT_PRINTF(rewrite->arena, ending, rewrite->diag, "%s.%s", rewrite->mark.data,
+                        ending.data));
     for (size_t i = 0; i < count; i++)
-        TRY(compact_name_file(job, rewrite->work.is_for_gpu ? COMPACT_GPU_ENDING : "parquet",
-                              rewrite->arena, rewrite->diag, &rewrite->paths[i]));
+        TRY(compact_name_file(job, ending.data, rewrite->arena, rewrite->diag, &rewrite->paths[i]));
     for (size_t i = 0; i < count; i++) {
         const struct engine_output *output = &rewrite->result.outputs[i];
         struct parquet_file file;
@@ -241,7 +278,8 @@ static status keep_outputs(struct rewrite *rewrite)
         TRY(compact_finish_footer(job, output->path.data, rewrite->arena, rewrite->diag, &file));
         TRY(compact_describe(job, &file, rewrite->paths[i], partition_of(rewrite, i),
                              rewrite->arena, rewrite->diag, &made->outputs[i]));
-        made->outputs[i].has_sort_order = rewrite->work.order == ENGINE_ORDER_SORT;
+        made->outputs[i].has_sort_order =
+            rewrite->work.order == ENGINE_ORDER_SORT && rewrite->mark.size == 0;
         made->outputs[i].sort_order_id = job->table.metadata->sort_order_id;
     }
     TRY(parallel_run(job->fetchers, count, put_output, rewrite, rewrite->diag));

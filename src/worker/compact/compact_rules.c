@@ -151,7 +151,7 @@ static status read_choices(const struct json *input, struct diag *diag, struct c
 }
 
 status compact_rules_read(const struct json *input, const struct json *properties,
-                          struct diag *diag, struct compact_rules *out)
+                          bool is_clustered, struct diag *diag, struct compact_rules *out)
 {
     struct compact_rules rules = {.target_bytes = 512 * MIB,
                                   .min_bytes = none,
@@ -183,10 +183,13 @@ status compact_rules_read(const struct json *input, const struct json *propertie
         rules.row_group_rows_min = none; /* then only their size in bytes counts */
     if (rules.target_bytes > (uint64_t)1 << 50)
         return FAIL(diag, ILLEGAL_ARGUMENT, "target-file-size-bytes is beyond a petabyte");
+    if (rules.max_bytes == none) /* Keys are no reason to split a file that is in order. */
+        rules.max_bytes = rules.target_bytes + rules.target_bytes / 5 * 4;
+    if (is_clustered && json_is_null(target) && rules.min_bytes == none &&
+        json_is_null(json_get(input, "target-file-size-bytes")))
+        rules.target_bytes = CLUSTERING_TARGET_BYTES;
     if (rules.min_bytes == none)
         rules.min_bytes = rules.target_bytes / 4 * 3;
-    if (rules.max_bytes == none)
-        rules.max_bytes = rules.target_bytes + rules.target_bytes / 5 * 4;
     if (rules.min_bytes > rules.target_bytes || rules.max_bytes < rules.target_bytes)
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "target-file-size-bytes must be between min-file-size-bytes and "

@@ -11,6 +11,7 @@
 enum { LISTED_MAX = 128 };
 
 struct reader {
+    const struct compact_job *job;
     struct compact_snapshot *out;
     struct arena *arena;
     size_t file_capacity, delete_capacity;
@@ -179,6 +180,8 @@ static status take_data(struct reader *reader, const struct scan_file *file, str
         !ARENA_GROW(reader->arena, out->files, out->file_count, reader->file_capacity))
         return exhausted(diag);
     TRY(find_deletes(reader, file, &source, diag));
+    if (reader->job->rules.keys.count > 0)
+        TRY(compact_keep_ranges(reader->job, entry, reader->arena, diag, &source.ranges));
     out->files[out->file_count++] = source;
     return OK;
 }
@@ -208,7 +211,7 @@ status compact_snapshot_read(struct compact_job *job, const struct scan_partitio
 {
     const struct table_snapshot *current = job->table.metadata->current;
     struct compact_snapshot *out = &job->snapshot;
-    struct reader reader = {.out = out, .arena = arena};
+    struct reader reader = {.job = job, .out = out, .arena = arena};
     struct table_scan_options options = compact_scan_options(job, partitions);
     options.keeps_all_deletes = job->view.delete_files <= TABLE_SCAN_FEW_DELETES &&
                                 (partitions == NULL || partitions->count > 0);

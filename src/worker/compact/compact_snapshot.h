@@ -26,8 +26,9 @@ struct compact_source {
     uint64_t row_groups; /* 0: not known */
     int64_t snapshot_id; /* that added the file */
     int64_t sequence_number;
-    int64_t first_row_id;   /* -1: none */
-    const int64_t *tracked; /* as in struct engine_input; NULL: none */
+    int64_t first_row_id;      /* -1: none */
+    const int64_t *tracked;    /* as in struct engine_input; NULL: none */
+    struct scan_range *ranges; /* of each clustering key; NULL: there are no keys */
     const struct scan_partition *partition;
     struct compact_applied **deletes; /* NULL: too many for a list; see compact_each_delete */
     size_t delete_count;

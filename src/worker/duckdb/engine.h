@@ -102,6 +102,7 @@ struct engine_rewrite {
     struct str sort_order; /* JSON */
     const int32_t *curve_ids;
     size_t curve_count;
+    const uint8_t *curve_stretches; /* as in table/clustering/curve.h; may be NULL */
     bool lineage; /* format version 3: _row_id and _last_updated_sequence_number are written */
     const struct engine_tracked *tracked; /* ENGINE_TRACKED_COUNT columns to write; may be NULL */
 
@@ -122,8 +123,9 @@ struct engine_rewrite {
     /* Row groups do not grow beyond about so many rows, so that readers can skip them. Inputs with
      * larger ones keep their size. 0: no limit. */
     uint64_t skipped_rows;
-    struct str codec;    /* as in write.parquet.compression-codec; data == NULL: zstd */
-    int32_t codec_level; /* of zstd; 0: level 1, as in PyArrow */
+    bool splits_row_groups; /* Larger ones do not keep their size. */
+    struct str codec;       /* as in write.parquet.compression-codec; data == NULL: zstd */
+    int32_t codec_level;    /* of zstd; 0: level 1, as in PyArrow */
     /* A column whose distinct values in a row group take more gets no dictionary; 0: 2 MiB. */
     uint64_t dictionary_bytes;
     uint64_t page_bytes; /* before compression; 0: as large as the writer likes */

@@ -113,7 +113,7 @@ static void curve(void *info, void *chunk, void *vector)
     for (uint64_t row = 0; row < size; row++) {
         for (size_t i = 0; i < curve->columns; i++)
             cells[i] = order_cell(curve, i, library_str(&keys[i][row]));
-        out[row] = order_hilbert(cells, curve->columns, curve->cell_bits);
+        out[row] = clustering_stretched(cells, curve->columns, curve->cell_bits, curve->stretches);
     }
 }
 

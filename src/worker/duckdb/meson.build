@@ -8,6 +8,6 @@ duckdb_lib = static_library('duckdb',
   'scan.c', 'show_rows.c', 'slices.c',
   'sql.c', 'values.c',
   include_directories: src_inc,
-  dependencies: [base_dep, env_dep, net_dep, parquet_dep, decode_dep, dl_dep])
+  dependencies: [base_dep, env_dep, net_dep, parquet_dep, decode_dep, clustering_dep, dl_dep])
 duckdb_dep = declare_dependency(link_with: duckdb_lib,
-  dependencies: [base_dep, env_dep, net_dep, parquet_dep, decode_dep])
+  dependencies: [base_dep, env_dep, net_dep, parquet_dep, decode_dep, clustering_dep])

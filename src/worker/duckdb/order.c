@@ -9,10 +9,6 @@
  * equally many rows, and each value is replaced by the number of its cell. This also works for
  * texts with a long common prefix and for a few extreme values. Interleaving the first bytes of
  * values does not.
- *
- * The curve is Hilbert's and not the z-order. Over 1,000,000 random points of 2 to 4 columns in 64
- * row groups, filters on one column met 6 to 21 % fewer groups with it, filters on all columns 30
- * to 53 % fewer.
  */
 #include "worker/duckdb/order.h"
 
@@ -21,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SQL_BYTES_MAX = 64 << 20, SAMPLE_ROWS = 20000, CELL_BITS = 10 };
+enum { SQL_BYTES_MAX = 64 << 20, SAMPLE_ROWS = 20000 };
 
 /* --- a column by its id --- */
 
@@ -221,10 +217,16 @@ static status make_cells(struct arena *arena, struct diag *diag, struct str **ke
     ASSERT(curve->cells > 1 && rows <= SAMPLE_ROWS);
     size_t bounds = curve->cells - 1;
     TRY(ALLOCATE(arena, curve->bounds, curve->columns * bounds, diag));
+    TRY(ALLOCATE(arena, curve->middles, curve->columns * curve->cells, diag));
     for (size_t i = 0; i < curve->columns; i++) {
         qsort(keys[i], rows, sizeof *keys[i], by_bytes);
         for (size_t k = 0; k < bounds && rows > 0; k++)
             curve->bounds[i * bounds + k] = keys[i][(k + 1) * rows / curve->cells];
+        const struct str *own = &curve->bounds[i * bounds];
+        for (size_t k = 0, first = 0; k < bounds; k++) {
+            first = str_eq(own[first], own[k]) ? first : k;
+            curve->middles[i * curve->cells + k + 1] = (uint16_t)((first + k) / 2 + 1);
+        }
     }
     return OK;
 }
@@ -244,7 +246,9 @@ static status prepare_curve(struct engine *engine, const struct engine_rewrite *
             return NO_MEMORY(diag);
     }
     curve->columns = columns;
-    curve->cell_bits = (unsigned)u64_min(CELL_BITS, 64 / columns);
+    curve->cell_bits = (unsigned)u64_min(CLUSTERING_CELL_BITS, 64 / columns);
+    curve->stretches = rewrite->curve_stretches;
+    ASSERT(curve->stretches == NULL || columns <= CLUSTERING_KEYS_MAX);
     curve->cells = (size_t)1 << curve->cell_bits;
     struct buf sql;
     buf_init(&sql, arena, SQL_BYTES_MAX);
@@ -271,42 +275,7 @@ uint32_t order_cell(const struct order_curve *curve, size_t column, struct str k
         else
             high = middle;
     }
-    return low;
-}
-
-/*
- * John Skilling, "Programming the Hilbert curve" (2004). The coordinates are converted in place to
- * the bits of the index. Afterwards the highest bits of all coordinates come first, then the next
- * ones, and so on.
- */
-uint64_t order_hilbert(uint32_t *cells, size_t columns, unsigned bits)
-{
-    ASSERT(columns > 0 && bits > 0 && columns * bits <= 64);
-    uint32_t top = 1U << (bits - 1), flips = 0;
-    for (uint32_t bit = top; bit > 1; bit >>= 1) {
-        for (size_t i = 0; i < columns; i++) {
-            uint32_t lower = bit - 1;
-            uint32_t change = (cells[0] ^ cells[i]) & lower;
-            if ((cells[i] & bit) != 0) {
-                cells[0] ^= lower;
-            } else {
-                cells[0] ^= change;
-                cells[i] ^= change;
-            }
-        }
-    }
-    for (size_t i = 1; i < columns; i++)
-        cells[i] ^= cells[i - 1];
-    for (uint32_t bit = top; bit > 1; bit >>= 1) {
-        if ((cells[columns - 1] & bit) != 0)
-            flips ^= bit - 1;
-    }
-    uint64_t index = 0;
-    for (uint32_t bit = top; bit > 0; bit >>= 1) {
-        for (size_t i = 0; i < columns; i++)
-            index = index << 1 | (((cells[i] ^ flips) & bit) != 0);
-    }
-    return index;
+    return curve->middles[column * curve->cells + low];
 }
 
 status order_keys(struct engine *engine, const struct engine_rewrite *rewrite,

@@ -3,6 +3,7 @@
 /*
  * order.h - writes the order of the new files' rows as an ORDER BY on the columns of scan.h.
  */
+#include "table/clustering/curve.h"
 #include "worker/duckdb/scan.h"
 
 enum { CURVE_COLUMNS_MAX = 8 };
@@ -13,6 +14,9 @@ struct order_curve {
     size_t cells;       /* for each column; there is one boundary less */
     unsigned cell_bits; /* cells <= 1 << cell_bits */
     struct str *bounds; /* [column * (cells - 1) + i], ascending; keys in the library's form */
+    /* [column * cells + i]. A value that fills many cells takes the one in their middle. */
+    uint16_t *middles;
+    const uint8_t *stretches;
 };
 
 struct order_key {
@@ -37,5 +41,3 @@ status order_write(struct engine *engine, const struct engine_rewrite *rewrite,
                    struct buf *sql);
 /* Returns the cell of a column's key. */
 uint32_t order_cell(const struct order_curve *curve, size_t column, struct str key);
-/* Returns the position of a point on the Hilbert curve. `cells` are overwritten. */
-uint64_t order_hilbert(uint32_t *cells, size_t columns, unsigned bits);

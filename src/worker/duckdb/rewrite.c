@@ -103,7 +103,8 @@ static status choose_row_group(struct rewrite_job *job, uint64_t live_rows)
         job->engine->memory_bytes / (4 * (uint64_t)job->engine->threads) / row_bytes;
     uint64_t vectors = u64_min(by_size, by_memory) / VECTOR_ROWS;
     if (job->rewrite->skipped_rows > 0) {
-        uint64_t most = u64_max(job->rewrite->skipped_rows, rows / u64_max(groups, 1));
+        uint64_t kept = job->rewrite->splits_row_groups ? 0 : rows / u64_max(groups, 1);
+        uint64_t most = u64_max(job->rewrite->skipped_rows, kept);
         vectors = u64_min(vectors, (most + VECTOR_ROWS - 1) / VECTOR_ROWS);
     }
     /* The library may end a group two vectors early. If the groups were no larger than that, each

@@ -250,11 +250,8 @@ static status ask_earlier_checks(struct verify *verify, struct diag *diag)
     const struct remote_table *table = &verify->table;
     struct late_writes *late = &verify->check.late;
     struct remote_reply reply;
-    struct str path = remote_object_path(task->remote, task->arena, &table->name, "tables");
     uint64_t asked_ms = 0;
-    TRY(TEXT_PRINTF(task->arena, path, diag, "/warehouse%.*s%.*s/advice",
-                    STR_ARG(task->remote->prefix), STR_ARG(path)));
-    TRY(remote_manage(task->remote, "GET", path, STR(""), task->arena, diag, &reply));
+    TRY(remote_table_advice(task->remote, table, task->arena, diag, &reply));
     const struct json *facts = json_get(reply.json, "verification");
     (void)property_as_u64(json_get(task->input, "accept-until-ms"), &asked_ms);
     late->accepted_ms = json_u64_or(facts, "accepted-ms", 0);

@@ -130,6 +130,11 @@ class Engine:
         """Spark gets only the partitions that the budget allows."""
         self.routed.within_limits()
 
+    def step_clustering_keys(self) -> None:
+        """Spark sorts by one key, and along its Z-order by two."""
+        self.routed.clustered("one_key", "id")
+        self.routed.clustered("two_keys", "id, other")
+
     def step_transforms_and_a_curve(self) -> None:
         """Spark finds the files of such partitions, and sorts."""
         self.routed.transformed(**{"strategy": "sort", "sort-order": "zorder(id, city)"})

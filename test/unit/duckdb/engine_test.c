@@ -55,7 +55,7 @@ static void test_curve_visits_neighbours(void **state)
             uint32_t cells[4];
             for (size_t i = 0; i < columns; i++)
                 cells[i] = point >> (i * BITS) & mask;
-            uint64_t index = order_hilbert(cells, columns, BITS);
+            uint64_t index = clustering_hilbert(cells, columns, BITS);
             assert_true(index < count && points[index] == 0);
             points[index] = point + 1;
         }

@@ -39,7 +39,8 @@ static struct world *begin(const char *options)
     assert_non_null(world);
     arena_init(&world->arena, allocator_heap(), 64 << 20);
     world->count = 0;
-    assert_true(is_ok(compact_rules_read(json_of(world, options), NULL, NULL, &world->rules)));
+    assert_true(
+        is_ok(compact_rules_read(json_of(world, options), NULL, false, NULL, &world->rules)));
     return world;
 }
 
@@ -300,11 +301,12 @@ static void wrong_options_are_refused(void **state)
     for (size_t i = 0; i < COUNTOF(wrong); i++) {
         struct compact_rules rules;
         struct diag diag = {.count = 0};
-        assert_int_equal(compact_rules_read(json_of(world, wrong[i]), NULL, &diag, &rules).code,
-                         STATUS_ILLEGAL_ARGUMENT);
+        assert_int_equal(
+            compact_rules_read(json_of(world, wrong[i]), NULL, false, &diag, &rules).code,
+            STATUS_ILLEGAL_ARGUMENT);
     }
     const struct json *properties = json_of(world, "{\"write.target-file-size-bytes\":\"1000\"}");
-    assert_true(is_ok(compact_rules_read(NULL, properties, NULL, &world->rules)));
+    assert_true(is_ok(compact_rules_read(NULL, properties, false, NULL, &world->rules)));
     assert_int_equal(world->rules.target_bytes, 1000);
     assert_int_equal(world->rules.max_bytes, 1800);
     end(world);

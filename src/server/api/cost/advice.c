@@ -6,8 +6,10 @@
  * goes below the table's retention as it is now, which may be newer than the meter.
  */
 #include "base/property.h"
+#include "base/words.h"
 #include "server/api/cost/cost.h"
 #include "state/catalog/maintenance/retention.h"
+#include "state/catalog/maintenance/table_layout.h"
 #include "state/catalog/removal/left_files.h"
 #include "state/catalog/table/lineage.h"
 #include "state/catalog/table/scan_rows.h"
@@ -327,6 +329,32 @@ static status find_tier(const struct adviser *adviser, struct saving *out_saving
                        reads);
 }
 
+/* --- clustering keys that make queries cheaper --- */
+
+static status advise_keys(const struct adviser *adviser)
+{
+    const struct cost_item *item = adviser->item;
+    struct wording command = {"cluster"};
+    const struct json *advice = NULL;
+    TRY(table_layout_proposal(item->context, item->resource.warehouse, item->warehouse->name,
+                              item->resource.id, item->ident, &advice));
+    uint64_t before = json_u64_or(advice, "bytes-before", 0);
+    struct saving saving = {.kind = "cluster",
+                            .bytes =
+                                before - u64_min(before, json_u64_or(advice, "bytes-after", 0)),
+                            .monthly = clustering_get_number(advice, "saves-a-month")};
+    if (saving.bytes == 0)
+        return OK;
+    TRY(TEXT_PRINTF(adviser->arena, command.flags[0], item->context->diag, "--by=%.*s",
+                    STR_ARG(json_text(advice, CLUSTERING_OPTION))));
+    TRY(TEXT_PRINTF(adviser->arena, saving.why, item->context->diag,
+                    "its queries would read %.1f times less, for a rewrite that costs %s once; "
+                    "`tarn table advise` names those that would lose",
+                    clustering_get_number(advice, "gain"),
+                    words_of_money(clustering_get_number(advice, "costs")).text));
+    return offer(adviser, saving, &command, NULL);
+}
+
 /* --- tables that were dropped without a purge --- */
 
 static status advise_left_files(const struct adviser *adviser)
@@ -412,6 +440,8 @@ status cost_advise(const struct cost_query *query, const struct cost_item *item,
     bool is_kept = true;
     if (item->type == COST_REST)
         return advise_left_files(&adviser);
+    if (item->type == COST_TABLE && item->ident != NULL && !is_long_ago(&adviser, numbers->used_ms))
+        TRY(advise_keys(&adviser));
     if (item->type != COST_TABLE || numbers->measured_ms == 0 || item->table.is_followed ||
         numbers->listed_ms == 0 || numbers->missing > 0)
         return OK;

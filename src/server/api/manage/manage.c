@@ -12,6 +12,7 @@
 #include "server/api/forward.h"
 #include "server/api/manage/manage_registry.h"
 #include "server/api/rest/call.h"
+#include "server/background/maintenance.h"
 #include "server/background/removal/gate.h"
 #include "server/background/scheduler/zones.h"
 #include "server/background/stage/inspector.h"
@@ -222,6 +223,8 @@ static void change_done(struct node_task *self, status result, struct kv_snapsho
         event_waits_hint(call->api->waits);
     if (is_ok(result) && call->proposal.command.commit_count > 0)
         inspector_note(gate_inspector(call->api->gate), false);
+    if (is_ok(result) && call->maintained.ident.name.size > 0)
+        maintenance_note(call->api->maintenance, &call->maintained);
     if (result.code == STATUS_NOT_LEADER && forward_may(call->exchange)) {
         http_exchange_post(call->exchange, send_to_leader);
         return;

@@ -6,6 +6,9 @@
 #include "server/api/manage/manage_internal.h"
 #include "server/background/compaction_worth.h"
 #include "server/background/maintenance.h"
+#include "state/catalog/table/append_race.h"
+
+#include <inttypes.h>
 
 /* Whether each request costs money: the store is a cloud's own, not one behind an endpoint. */
 static bool is_priced(const struct catalog_warehouse *warehouse)
@@ -56,6 +59,53 @@ static void write_advice(struct json_writer *w, enum maintenance_kind kind,
     jw_end(w);
 }
 
+/* It is never due, because only the writers know whether they rely on the refusal. */
+static status write_rebase(struct json_writer *w, const struct maintenance_needs *needs,
+                           struct catalog_context *context)
+{
+    enum { CONFLICTS_MIN = 10, ONE_IN = 20 };
+    const struct workload *workload = needs->layout.workload;
+    struct str why;
+    if (workload == NULL || needs->rebases_appends || workload->conflicts < CONFLICTS_MIN ||
+        workload->conflicts < workload->commits / ONE_IN)
+        return OK;
+    TRY(TEXT_PRINTF(context->arena, why, context->diag,
+                    "%" PRIu64 " appends were refused lately because another writer was faster; "
+                    "with " CATALOG_APPEND_PROPERTY "=true tarn would place them after the winner",
+                    workload->conflicts));
+    jw_object(w);
+    jw_put_cstr(w, "kind", "append-rebase");
+    jw_put_bool(w, "due", false);
+    jw_put_str(w, "why", why);
+    jw_put_u64(w, "fewer-files", 0);
+    jw_put_u64(w, "work-bytes", 0);
+    jw_end(w);
+    return OK;
+}
+
+static status write_layout(struct json_writer *w, struct manage_call *call,
+                           struct catalog_context *context,
+                           const struct catalog_warehouse *warehouse,
+                           const struct maintenance_needs *needs)
+{
+    const struct compaction_facts gib = {.bytes = 1 << 30};
+    struct compaction_sum sum = {.reads = 0};
+    jw_put_object(w, "layout");
+    TRY(table_layout_write(&needs->layout, context->arena, context->diag, w));
+    if (needs->marks.task != 0)
+        jw_put_u64(w, "task", needs->marks.task);
+    jw_put_bool(w, "is-due",
+                call->api->maintenance != NULL && needs->advice[MAINTENANCE_COMPACT].is_due);
+    TRY(compaction_sum_of(context, warehouse, needs, gib, &sum));
+    jw_put_object(w, "prices");
+    prices_write_money(w, "scanned-gib", sum.prices.scanned_tib / 1024);
+    prices_write_money(w, "rewritten-gib", worth_of_sort(&sum.prices, &sum.worth));
+    jw_put_str(w, "currency", sum.prices.currency);
+    jw_end(w);
+    jw_end(w);
+    return OK;
+}
+
 status manage__advice(struct manage_call *call)
 {
     struct catalog_context context = {.view = &call->snapshot->reader,
@@ -86,7 +136,9 @@ status manage__advice(struct manage_call *call)
             TRY(compaction_sum_of(&context, &warehouse, &needs, facts, &sum));
         write_advice(&w, (enum maintenance_kind)kind, advice, &sum, is_priced(&warehouse));
     }
+    TRY(write_rebase(&w, &needs, &context));
     jw_end(&w);
+    TRY(write_layout(&w, call, &context, &warehouse, &needs));
     jw_end(&w);
     return OK;
 }

@@ -83,6 +83,7 @@ struct manage_call {
     void *flow;        /* the state of a route that leads its call by itself */
     struct manage_returning *returning; /* of a restore that needs kept files of Hive tables */
     struct commit_check *files_check;   /* of a change that makes a snapshot current */
+    struct catalog_commit maintained;   /* the table of a task that has ended; may have no name */
     struct buf answer;
     struct str content_type; /* of the answer; JSON unless the handler changes it */
     int http;

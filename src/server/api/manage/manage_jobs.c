@@ -7,6 +7,7 @@
  */
 #include "server/api/manage/manage_internal.h"
 #include "server/background/damage.h"
+#include "server/background/maintenance.h"
 #include "server/background/scheduler/catalog_work.h"
 #include "state/access/work.h"
 #include "state/catalog/ident.h"
@@ -550,6 +551,7 @@ status manage__task_complete(struct manage_call *call, struct jobs_context *cont
     TRY(charge(call, context, &word));
     TRY(jobs_complete(context, word.task, word.fence, word.json));
     struct catalog_context catalog = catalog_of(call, context);
+    TRY(maintenance_keep_result(&catalog, context, word.task, &call->maintained));
     return damage_keep_result(&catalog, context, word.task);
 }
 

@@ -8,6 +8,7 @@
 #include "state/catalog/ident.h"
 #include "state/catalog/maintenance/policy.h"
 #include "state/jobs/input.h"
+#include "table/clustering/keys.h"
 
 static struct catalog_context reading(struct manage_call *call)
 {
@@ -176,7 +177,7 @@ static status opt_text(struct manage_call *call, const char *name, struct str *o
 /* The config of a compaction policy becomes the input of its tasks. */
 static status check_options(struct catalog_context *context, const struct catalog_policy *policy)
 {
-    static const char *const of_polaris[] = {"target_file_size_bytes", NULL};
+    static const char *const of_leader[] = {"target_file_size_bytes", CLUSTERING_OPTION, NULL};
     struct json_limits limits = json_limits_request();
     const struct json *json = NULL;
     struct diag why = {.count = 0};
@@ -188,7 +189,7 @@ static status check_options(struct catalog_context *context, const struct catalo
     buf_init(&text, context->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
-    (void)jw_members(&w, json_get(json, "config"), of_polaris);
+    (void)jw_members(&w, json_get(json, "config"), of_leader);
     jw_end(&w);
     TRY(buf_finish(&text, "the config of a policy", context->diag));
     TRY(json_parse(context->arena, buf_view(&text), &limits, context->diag, &json));

@@ -1915,6 +1915,7 @@ components:
         enabled: {"type": "boolean", "description": "It is false if automatic maintenance is off for the table."}
         advice: {"type": "array", "items": {"$ref": "#/components/schemas/Advice"}}
         verification: {"$ref": "#/components/schemas/Verification"}
+        layout: {"$ref": "#/components/schemas/Layout"}
     AdviceSaving:
       "type": "object"
       description: "What a compaction saves. Money is given only for a cloud's own store."
@@ -2595,6 +2596,15 @@ components:
       required: ["work"]
       properties:
         "work": {"type": "array", "items": {"$ref": "#/components/schemas/FileWork"}}
+    FilterTerm:
+      "type": "object"
+      description: "How a filter tests one column."
+      additionalProperties: true
+      required: ["field-id", "test"]
+      properties:
+        field-id: {"type": "integer", "format": "int64"}
+        "test": {"type": "string", "x-extensible-enum": ["equal", "between", "below", "above"], "description": "Known values are equal, between, below, above."}
+        values: {"type": "integer", "format": "int64", "description": "It is the length of a list, rounded up to a power of two."}
     FirstAdministrator:
       "type": "object"
       description: "The administrator to create."
@@ -2806,6 +2816,66 @@ components:
         "from": {"type": "integer", "format": "int64", "description": "With the number of the first line, a repeated request adds no line twice."}
         "id": {"type": "integer", "format": "int64", "description": "tarn's own worker repeats this value here, and the server ignores it."}
         "fence": {"type": "integer", "format": "int64", "description": "tarn's own worker repeats this value here, and the server ignores it."}
+    Layout:
+      "type": "object"
+      description: "How the table is clustered and queried."
+      additionalProperties: true
+      required: ["mode", "has-unseen-readers", "workload", "is-due", "prices"]
+      properties:
+        "mode": {"type": "string", "x-extensible-enum": ["none", "declared", "auto"], "description": "Known values are none, declared, auto."}
+        cluster-by: {"type": "string", "description": "It has the form of the property `maintenance.cluster-by`."}
+        field-ids: {"type": "array", "items": {"type": "integer", "format": "int64"}}
+        "curve": {"type": "boolean", "description": "It is false if rows are sorted by one key after the other."}
+        problem: {"type": "string", "description": "It says why the declared keys cannot be used."}
+        verdict: {"type": "string", "description": "It says why `auto` has or has not chosen keys."}
+        has-unseen-readers: {"type": "boolean", "description": "Most loads of the table belong to no commit and to no reported scan."}
+        workload: {"type": "array", "items": {"$ref": "#/components/schemas/WorkloadShape"}}
+        advice: {"allOf": [{"$ref": "#/components/schemas/LayoutAdvice"}], "description": "It is the last result of the task `advise-layout`, unless the table has taken its keys."}
+        outcome: {"$ref": "#/components/schemas/LayoutOutcome"}
+        "task": {"type": "integer", "format": "int64", "description": "It is the automatic compaction that has not ended."}
+        is-due: {"type": "boolean", "description": "An automatic compaction is about to be made."}
+        prices: {"$ref": "#/components/schemas/LayoutPrices"}
+    LayoutAdvice:
+      "type": "object"
+      description: "The best keys for a workload. The amounts are absent if no row was sampled."
+      additionalProperties: true
+      required: ["table-uuid", "changes", "for-auto", "sampled-rows", "queries"]
+      properties:
+        table-uuid: {"type": "string"}
+        cluster-by: {"type": "string", "description": "It has the form of the property `maintenance.cluster-by`."}
+        field-ids: {"type": "array", "items": {"type": "integer", "format": "int64"}}
+        "curve": {"type": "boolean", "description": "It is false if rows are sorted by one key after the other."}
+        changes: {"type": "boolean", "description": "It is false if the present keys, or the present order, should stay."}
+        for-auto: {"type": "boolean"}
+        sampled-rows: {"type": "integer", "format": "int64"}
+        "gain": {"type": "number", "format": "double", "description": "It is `bytes-before` divided by `bytes-after`."}
+        bytes-before: {"type": "integer", "format": "int64", "description": "The reported scans read so much in a month, or the example filters in one run."}
+        bytes-after: {"type": "integer", "format": "int64", "description": "The reported scans read so much in a month, or the example filters in one run."}
+        rewritten-bytes: {"type": "integer", "format": "int64"}
+        saves-a-month: {"type": "number", "format": "double"}
+        saves-a-run: {"type": "number", "format": "double"}
+        "costs": {"type": "number", "format": "double"}
+        currency: {"type": "string"}
+        queries: {"type": "array", "items": {"$ref": "#/components/schemas/QueryForecast"}}
+    LayoutOutcome:
+      "type": "object"
+      description: "The share of the table that a scan planned before the present keys, the prediction, and what engines report now."
+      additionalProperties: true
+      required: ["before", "predicted", "reported", "queries"]
+      properties:
+        before: {"type": "number", "format": "double"}
+        predicted: {"type": "number", "format": "double"}
+        reported: {"type": "number", "format": "double"}
+        queries: {"type": "array", "items": {"$ref": "#/components/schemas/QueryOutcome"}}
+    LayoutPrices:
+      "type": "object"
+      description: "What a GiB costs when a query reads it, and when it is sorted."
+      additionalProperties: true
+      required: ["scanned-gib", "rewritten-gib", "currency"]
+      properties:
+        scanned-gib: {"type": "number", "format": "double"}
+        rewritten-gib: {"type": "number", "format": "double"}
+        currency: {"type": "string"}
     LeaderMessage:
       "type": "object"
       description: "A message whose content is no part of the API."
@@ -3263,6 +3333,7 @@ components:
         gpu-hour: {"type": "number", "format": "double"}
         node-hour: {"type": "number", "format": "double"}
         disk-gib-month: {"type": "number", "format": "double"}
+        scanned-tib: {"type": "number", "format": "double", "description": "It is what your engines cost for each TiB that queries read. The default is 5."}
         stores: {"type": "object", "additionalProperties": {"$ref": "#/components/schemas/StorePrices"}, "description": "It needs the keys file, s3, gcs and azure."}
     PrivilegeOnObject:
       "type": "object"
@@ -3305,6 +3376,31 @@ components:
       required: ["purges"]
       properties:
         purges: {"type": "array", "items": {"$ref": "#/components/schemas/Purge"}}
+    QueryForecast:
+      "type": "object"
+      description: "The shares of the table that one shape reads, now and with the advised keys."
+      additionalProperties: true
+      required: ["filter", "terms", "scans", "before", "after", "planned-before", "planned-after", "loses"]
+      properties:
+        filter: {"type": "string"}
+        "terms": {"type": "array", "items": {"$ref": "#/components/schemas/FilterTerm"}}
+        "scans": {"type": "number", "format": "double"}
+        before: {"type": "number", "format": "double", "description": "They count the row groups that a reader cannot skip."}
+        "after": {"type": "number", "format": "double", "description": "They count the row groups that a reader cannot skip."}
+        planned-before: {"type": "number", "format": "double", "description": "They count whole files, as scan reports do."}
+        planned-after: {"type": "number", "format": "double", "description": "They count whole files, as scan reports do."}
+        "loses": {"type": "boolean"}
+    QueryOutcome:
+      "type": "object"
+      description: "The same for one shape."
+      additionalProperties: true
+      required: ["filter", "terms", "before", "predicted", "reported"]
+      properties:
+        filter: {"type": "string"}
+        "terms": {"type": "array", "items": {"$ref": "#/components/schemas/FilterTerm"}}
+        before: {"type": "number", "format": "double"}
+        predicted: {"type": "number", "format": "double"}
+        reported: {"type": "number", "format": "double"}
     Receipt:
       "type": "object"
       description: "How many files the leader has taken so far."
@@ -4143,3 +4239,16 @@ components:
         capacity: {"$ref": "#/components/schemas/Resources"}
         lease-ms: {"type": "integer", "format": "int64"}
         topology: {"description": "It describes the GPUs and their links; see docs/reference/gpus.md."}
+    WorkloadShape:
+      "type": "object"
+      description: "The scans of one shape in about the last 30 days."
+      additionalProperties: true
+      required: ["filter", "terms", "scans", "weight", "fair-weight", "shared-field-ids"]
+      properties:
+        filter: {"type": "string"}
+        "terms": {"type": "array", "items": {"$ref": "#/components/schemas/FilterTerm"}}
+        "scans": {"type": "number", "format": "double"}
+        weight: {"type": "number", "format": "double", "description": "Each scan counts with the share of the columns that it reads."}
+        fair-weight: {"type": "number", "format": "double", "description": "It is the same, but no reader weighs more than the second heaviest one."}
+        reported: {"type": "number", "format": "double", "description": "It is the share of the table's bytes that recent scans have planned."}
+        shared-field-ids: {"type": "array", "items": {"type": "integer", "format": "int64"}, "description": "These columns may become keys by `auto`."}

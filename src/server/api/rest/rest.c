@@ -208,9 +208,26 @@ static status check_read(struct api_call *call, struct access_context *access)
     return access_check_request(access, &call->request, call->task_fence.task != 0, &call->access);
 }
 
-static void count_use(const struct api_call *call)
+/* Whoever cannot read the table has no say in its layout. A scan that cannot be counted is no
+ * reason to refuse its report or plan. */
+static void count_scan(const struct api_call *call, struct catalog_context context,
+                       struct usage_resource table)
+{
+    struct workload_shape scan;
+    context.diag = NULL;
+    if ((call->access.on_table & PRIVILEGE_READ) != 0 && !call->request.quirks.only_inspects &&
+        !call->past.is_asked &&
+        is_ok(workload_scan_of(&context, table.warehouse, table.id, call->request.body, &scan)) &&
+        scan.scans > 0)
+        loads_note_scan(call->api->loads, table, call->request.user, &scan);
+}
+
+static void count_use(const struct api_call *call, const struct catalog_context *context)
 {
     const struct usage_resource table = {call->response.warehouse, call->response.object_id};
+    if (call->request.op == CATALOG_TABLE_PLAN || (call->request.op == CATALOG_TABLE_METRICS &&
+                                                   loads_of_report(call->request.body).scans > 0))
+        count_scan(call, *context, table);
     if (call->request.op == CATALOG_TABLE_METRICS)
         loads_note(call->api->loads, table, loads_of_report(call->request.body));
     else if (call->request.op == CATALOG_TABLE_LOAD && call->response.object_id != 0 &&
@@ -236,7 +253,7 @@ static status evaluate_read(struct api_call *call)
     TRY(catalog_read(&context, &call->request, &call->response));
     if (call->past.is_asked)
         TRY(call__finish_past(call));
-    count_use(call);
+    count_use(call, &context);
     return call->protocol != NULL && call->protocol->plan_check != NULL
                ? call->protocol->plan_check(call)
                : OK;
@@ -532,6 +549,9 @@ static void write_done(struct node_task *self, status result, struct kv_snapshot
     call->evaluated_ns = call->api->env->ops->monotonic_ns(call->api->env);
     for (size_t i = 0; is_ok(result) && i < call->response.commit_count; i++)
         maintenance_note(call->api->maintenance, &call->response.commits[i]);
+    if (result.code == STATUS_COMMIT_FAILED && call->response.lost_table != 0)
+        loads_note_conflict(call->api->loads, (struct usage_resource){call->response.lost_warehouse,
+                                                                      call->response.lost_table});
     /* A registered table's manifest list must be measured before anything can cut it off. */
     bool arrives = call->request.op == CATALOG_TABLE_REGISTER;
     if (is_ok(result) && (call->response.commit_count > 0 || arrives))

@@ -5,6 +5,7 @@
  * A node that ends loses its counts.
  */
 #include "replica/node/node.h"
+#include "state/catalog/maintenance/workload.h"
 #include "state/usage/meters.h"
 
 struct loads;
@@ -17,6 +18,10 @@ struct load_counts {
 };
 /* Any thread. */
 void loads_note(struct loads *loads, struct usage_resource table, struct load_counts counts);
+void loads_note_scan(struct loads *loads, struct usage_resource table, struct str user,
+                     const struct workload_shape *scan);
+/* An append was refused because another writer was faster. */
+void loads_note_conflict(struct loads *loads, struct usage_resource table);
 /* The counts of Iceberg's ScanReport; zeros for another report. */
 struct load_counts loads_of_report(const struct json *report);
 
@@ -28,3 +33,6 @@ bool loads_hear(struct loads *loads, struct node *node, uint64_t from, uint64_t 
 /* On the leader: adds the counts to the meters. Blocks. */
 status loads_store(struct loads *loads, struct node *node, const struct catalog_options *options,
                    struct diag *diag);
+/* The same for the shapes of scans alone, which advice should know soon. */
+status loads_store_scans(struct loads *loads, struct node *node,
+                         const struct catalog_options *options, struct diag *diag);

@@ -12,13 +12,14 @@
 
 enum { ARENA_BYTES = 256 << 20, DISK_STEP_BYTES = 64 << 20 };
 static const uint64_t day_ns = UINT64_C(86400) * 1000000000;
+static const uint64_t scans_every_ns = UINT64_C(30) * 1000000000;
 
 struct meter {
     struct meter_config config;
     struct meter_host host;
     struct loop loop;
     uint64_t due_ns; /* 0: this node does not lead */
-    uint64_t tidy_ns;
+    uint64_t tidy_ns, scans_ns;
     struct catalog_warehouse *warehouses;
     size_t warehouse_count;
 };
@@ -102,12 +103,18 @@ static void run_passes(struct meter *meter, bool tidies, struct arena *arena)
 static status lead(void *owner, struct arena *arena, struct diag *diag)
 {
     struct meter *meter = owner;
-    (void)diag;
     struct env *env = meter->config.env;
     uint64_t every_ns = meter->config.every_ms * 1000000, now_ns = env->ops->monotonic_ns(env);
     if (every_ns == 0)
         return OK;
     meter->due_ns = meter->due_ns == 0 ? now_ns + every_ns : meter->due_ns;
+    if (now_ns >= meter->scans_ns) {
+        meter->scans_ns = now_ns + scans_every_ns;
+        /* What cannot be stored is dropped, like the counts of a node that ends. */
+        if (!is_ok(loads_store_scans(meter->config.loads, meter->config.node, meter->config.options,
+                                     diag)))
+            diag_reset(diag);
+    }
     if (now_ns < meter->due_ns)
         return OK;
     bool tidies = now_ns >= meter->tidy_ns;

@@ -11,6 +11,9 @@
  * M4  The marks stand still from the decision until the task has ended.
  * M5  Only footers tell a file's layout. So a table with write.layout=gpu gets one look at all its
  *     files, and then at most one an hour at those that are new.
+ *
+ * Tiny files early: each of them costs every lookup a manifest and a request, and merging them
+ *     costs almost nothing. Only a run of appends gets that, since a rewrite makes a DELETE fail.
  */
 #include "state/catalog/maintenance/maintenance_rules_internal.h"
 #include "state/catalog/rows.h"
@@ -20,6 +23,9 @@
 enum {
     FILES_MORE = 100,   /* more data files than the new bytes need */
     DELETES_MORE = 100, /* more delete files than the mark; also of one data file */
+    TINY_COMMITS = 8,
+    TINY_BYTES = 1 << 20,
+    ROW_BYTES = 100, /* a guess for files of unknown size */
     SIZE_FACTOR = 4, /* a file is good enough from a quarter of the wanted size to four times it */
     BUDGET_SHARE = 100 /* with less than this part of the budget, no task is made */
 };
@@ -34,6 +40,7 @@ struct figures {
     uint64_t files, deletes, bytes;
     bool has_size; /* DuckDB's summaries lack it */
     uint64_t target;
+    uint64_t split_above; /* Larger files are split. */
     uint64_t budget, left;
     bool is_for_gpu;
     struct maintenance_moment moment; /* of the current snapshot */
@@ -50,8 +57,12 @@ static bool read_target(const struct json *content, uint64_t *out_bytes)
 static struct figures figures_of(const struct check *check)
 {
     struct figures made = {.target = target_default, .budget = budget_default};
-    (void)maintenance__number(check->properties, "write.target-file-size-bytes", &made.target);
-    (void)read_target(check->settings[MAINTENANCE_COMPACT].content, &made.target);
+    bool is_chosen =
+        read_target(check->settings[MAINTENANCE_COMPACT].content, &made.target) ||
+        maintenance__number(check->properties, "write.target-file-size-bytes", &made.target);
+    made.split_above = u64_min(made.target, target_max) * SIZE_FACTOR;
+    if (!is_chosen && check->out->layout.keys.count > 0)
+        made.target = CLUSTERING_TARGET_BYTES;
     (void)maintenance__number(check->properties, "maintenance.max-bytes-per-day", &made.budget);
     made.files = maintenance__total(check->totals.data_files);
     made.deletes = maintenance__total(check->totals.delete_files);
@@ -99,7 +110,9 @@ static void settle(struct maintenance_marks *marks, const struct maintenance_out
     marks->parked = outcome->is_parked ? marks->task : 0;
     marks->is_behind =
         outcome->is_parked || number_or_0(json_get(result, "left"), "over-limit") > 0;
-    if (outcome->is_done && !marks->is_behind && number_or_0(result, "lost-groups") == 0)
+    bool goes_on = maintenance__settle_pass(marks, result, ended_ms);
+    if (outcome->is_done && !goes_on && !marks->is_behind &&
+        number_or_0(result, "lost-groups") == 0)
         marks->since = marks->next;
     /* Else each compaction of a large table would wait for more files than the one before. */
     marks->files = less(marks->files, less(number_or_0(result, "rewritten-data-files"),
@@ -170,21 +183,57 @@ static bool is_layout_due(struct check *check, const struct figures *now)
     return true;
 }
 
-static bool is_due(struct check *check, const struct figures *now)
+/* In a stream of DuckDB's commits, the newest one has seldom been measured yet. */
+static bool are_tiny(const struct check *check, const struct figures *now, uint64_t new_files)
+{
+    const struct maintenance_marks *marks = &check->out->marks;
+    uint64_t tiny_bytes = u64_min(TINY_BYTES, now->target / SIZE_FACTOR);
+    if (now->has_size && (marks->bytes != 0 || marks->files == 0))
+        return less(now->bytes, marks->bytes) / new_files < tiny_bytes;
+    uint64_t rows = number_or_0(check->summary, "added-records");
+    return rows > 0 && rows < tiny_bytes / ROW_BYTES;
+}
+
+static status has_tiny_files(struct check *check, const struct figures *now, bool *out)
 {
     struct maintenance_marks *marks = &check->out->marks;
+    uint64_t files = less(now->files, marks->files);
+    uint64_t commits = less(now->moment.sequence_number, marks->since.sequence_number);
+    /* With many files in each commit, they are in different partitions. */
+    *out = !marks->is_behind && commits >= TINY_COMMITS && files >= TINY_COMMITS &&
+           files <= 2 * commits && are_tiny(check, now, files);
+    if (*out)
+        TRY(maintenance__is_appending(check, 2 * (size_t)TINY_COMMITS, 0, out));
+    if (*out) {
+        marks->files = now->files;
+        marks->bytes = now->bytes;
+    }
+    return OK;
+}
+
+static status check_due(struct check *check, const struct figures *now, bool *out)
+{
+    struct maintenance_marks *marks = &check->out->marks;
+    bool has_more = false;
+    *out = false;
     if (!maintenance__is_allowed(check, MAINTENANCE_COMPACT) || marks->task != 0 ||
         now->left <= now->budget / BUDGET_SHARE)
-        return false;
+        return OK;
     uint64_t more = maintenance__threshold(check, MAINTENANCE_COMPACT, DELETES_MORE);
     bool due = has_more_small_files(check, now);
-    bool has_more = maintenance__has_grown(now->deletes, more, &marks->deletes);
+    TRY(maintenance__check_clustering(check, now->target, &has_more));
+    has_more |= maintenance__has_grown(now->deletes, more, &marks->deletes);
     has_more |= is_layout_due(check, now);
+    if (!due && !has_more) {
+        TRY(has_tiny_files(check, now, &due));
+        check->out->merges_early = due;
+    }
     if (!due || has_more || marks->is_behind)
         check->out->advice[MAINTENANCE_COMPACT].new_files = 0;
-    due |= has_more;
-    return due || (marks->is_behind &&
-                   marks->spent_ms + day_ms / 2 < (uint64_t)catalog_now_ms(check->context));
+    *out = due || has_more ||
+           (marks->is_behind &&
+            marks->spent_ms + day_ms / 2 < (uint64_t)catalog_now_ms(check->context));
+    return OK;
 }
 
 /* --- the task (M2) --- */
@@ -213,12 +262,13 @@ static status write_options(struct check *check, const struct figures *now)
                                            "namespace",
                                            "table",
                                            "limits",
+                                           CLUSTERING_OPTION,
                                            NULL};
     const struct {
         const char *name;
         uint64_t value;
     } defaults[] = {{"min-file-size-bytes", now->target / SIZE_FACTOR},
-                    {"max-file-size-bytes", u64_min(now->target, target_max) * SIZE_FACTOR},
+                    {"max-file-size-bytes", now->split_above},
                     {"delete-file-threshold", DELETES_MORE}};
     const struct json *config = json_get(check->settings[MAINTENANCE_COMPACT].content, "config");
     struct buf options = rows__buf(check->context);
@@ -242,6 +292,7 @@ void catalog_maintenance_made(struct maintenance_needs *needs, uint64_t task, bo
     needs->marks.next = has_begun ? needs->marks.since : needs->moment;
     needs->marks.is_behind = false;
     needs->marks.parked = 0;
+    needs->marks.early_task = needs->merges_early ? task : 0;
     needs->has_new_marks = true;
 }
 
@@ -305,7 +356,8 @@ status maintenance__check_compaction(struct check *check)
     advice->files = now.files + now.deletes;
     advice->fewer = now.files - wanted + now.deletes;
     advice->work_bytes = 2 * now.bytes;
-    bool due = is_due(check, &now);
+    bool due = false;
+    TRY(check_due(check, &now, &due));
     maintenance__advise(check, MAINTENANCE_COMPACT, due, describe(check, &now, wanted));
     return advice->is_due ? write_options(check, &now) : OK;
 }

@@ -7,9 +7,11 @@
  * about its changes. A rule whose number is missing asks for no task.
  */
 #include "base/property.h"
+#include "state/catalog/ident.h"
 #include "state/catalog/maintenance/maintenance_rules_internal.h"
 #include "state/catalog/maintenance/policy.h"
 #include "state/catalog/operations.h"
+#include "state/catalog/table/append_race.h"
 
 #include <inttypes.h>
 
@@ -87,7 +89,16 @@ static const struct {
                  MARK("verify-task", verify_task),
                  MARK("accepted-ms", accepted_ms),
                  MARK("copied-ms", copied_ms),
-                 MARK("awaits-restore", awaits_restore)};
+                 MARK("awaits-restore", awaits_restore),
+                 MARK("cluster-keys", cluster_keys),
+                 MARK("reshaping", is_reshaping),
+                 MARK("passes", passes),
+                 MARK("swept-ms", swept_ms),
+                 MARK("clustered-bytes", clustered_bytes),
+                 MARK("advised-ms", advised_ms),
+                 MARK("advised-scans", advised_scans),
+                 MARK("advised-auto", advised_auto),
+                 MARK("early-task", early_task)};
 /* A row has the first marks even if they are 0, and the others only if they are set. */
 enum { MARKS_ALWAYS_STORED = 8 };
 
@@ -376,22 +387,47 @@ static status find_table(struct check *check, struct str warehouse,
                              context->diag, &check->header);
 }
 
+status maintenance__open(struct check *check, struct str warehouse,
+                         const struct catalog_ident *ident)
+{
+    const struct json *marks = NULL;
+    TRY(find_table(check, warehouse, ident));
+    TRY(read_row(check, PART_PROPERTIES, &check->properties));
+    TRY(read_row(check, PART_MAINTENANCE, &marks));
+    TRY(read_summary(check));
+    read_marks(check, marks);
+    return maintenance__read_layout(check);
+}
+
+status maintenance__open_of_task(struct check *check, const struct json *input, struct str uuid,
+                                 bool *out_is_there)
+{
+    struct catalog_context *context = check->context;
+    struct catalog_ident ident;
+    status found =
+        catalog_ident_read(input, "table", "a task", context->arena, context->diag, &ident);
+    if (is_ok(found))
+        found = maintenance__open(check, json_text(input, "warehouse"), &ident);
+    *out_is_there = is_ok(found) && str_eq_nocase(check->header.uuid, uuid);
+    if (status_class_of(found.code) != CLASS_NOT_FOUND &&
+        status_class_of(found.code) != CLASS_INVALID)
+        return found;
+    diag_reset(context->diag);
+    return OK;
+}
+
 status catalog_maintenance_find(struct catalog_context *context, struct str warehouse,
                                 const struct catalog_ident *ident,
                                 maintenance_read_outcome read_outcome,
                                 struct maintenance_needs *out)
 {
     struct check check = {.context = context, .read_outcome = read_outcome, .out = out};
-    const struct json *marks = NULL;
     *out = (struct maintenance_needs){.warehouse = 0};
-    TRY(find_table(&check, warehouse, ident));
-    TRY(read_row(&check, PART_PROPERTIES, &check.properties));
-    TRY(read_row(&check, PART_MAINTENANCE, &marks));
-    TRY(read_summary(&check));
-    read_marks(&check, marks);
+    TRY(maintenance__open(&check, warehouse, ident));
     out->is_off = !property_flag(check.properties, "maintenance.enabled", true) ||
                   check.header.is_copy || /* it gets the maintenance of its source */
                   property_is_encrypted(check.properties); /* workers have no keys */
+    out->rebases_appends = property_flag(check.properties, CATALOG_APPEND_PROPERTY, false);
     TRY(maintenance__check_compaction(&check));
     check_manifests(&check);
     TRY(check_snapshots(&check));
@@ -399,6 +435,7 @@ status catalog_maintenance_find(struct catalog_context *context, struct str ware
     check_age(&check);
     check_orphans(&check);
     TRY(check_statistics(&check));
+    TRY(maintenance__check_layout(&check));
     if (out->is_off) /* work that is skipped now is due when it is on again */
         out->marks = check.marks;
     TRY(maintenance__check_verification(&check));
@@ -457,10 +494,15 @@ status catalog_maintenance_reopen(struct catalog_context *context, uint32_t ware
 status maintenance__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
                          uint64_t to)
 {
-    struct key old = key_part(warehouse, KEY_TABLE, from, PART_MAINTENANCE);
-    struct key new = key_part(warehouse, KEY_TABLE, to, PART_MAINTENANCE);
-    struct str row;
-    bool found = false;
-    TRY(kv_get(context->view, key_str(&old), context->diag, &row, &found));
-    return found ? kv_put(context->batch, key_str(&new), row, context->diag) : OK;
+    static const enum key_part parts[] = {PART_MAINTENANCE, PART_WORKLOAD, PART_LAYOUT};
+    for (size_t i = 0; i < COUNTOF(parts); i++) {
+        struct key old = key_part(warehouse, KEY_TABLE, from, parts[i]);
+        struct key new = key_part(warehouse, KEY_TABLE, to, parts[i]);
+        struct str row;
+        bool found = false;
+        TRY(kv_get(context->view, key_str(&old), context->diag, &row, &found));
+        if (found)
+            TRY(kv_put(context->batch, key_str(&new), row, context->diag));
+    }
+    return OK;
 }

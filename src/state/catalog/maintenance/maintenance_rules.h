@@ -9,6 +9,7 @@
  * (policy.h) turns a kind of maintenance off, or on with lower limits.
  */
 #include "state/catalog/maintenance/retention.h"
+#include "state/catalog/maintenance/table_layout.h"
 
 enum maintenance_kind {
     MAINTENANCE_COMPACT,    /* many small data files, or many deletes that readers must apply */
@@ -19,6 +20,7 @@ enum maintenance_kind {
     MAINTENANCE_ORPHANS,    /* files to which no table leads; only if a policy asks for it */
     MAINTENANCE_STATISTICS, /* the table has statistics, and many rows are newer */
     MAINTENANCE_VERIFY,     /* nobody has checked its files for a while */
+    MAINTENANCE_LAYOUT,     /* engines have reported queries that other keys might serve */
     MAINTENANCE_KINDS
 };
 
@@ -72,6 +74,14 @@ struct maintenance_marks {
     uint64_t accepted_ms;     /* files up to this time of the store may be younger than commits */
     uint64_t copied_ms;       /* a copy or a standby's round may have written files until then */
     uint64_t awaits_restore;  /* the last check has found losses, so files may be written again */
+    /* Of clustering, from cluster version 17 on. */
+    uint64_t cluster_keys;    /* the hash of those that the last compaction was made for */
+    uint64_t is_reshaping;    /* the first passes for these keys have not ended */
+    uint64_t passes;          /* that have sorted something, since the last one that has not */
+    uint64_t swept_ms;        /* when all partitions were last looked at */
+    uint64_t clustered_bytes; /* of the table, at the last look */
+    uint64_t advised_ms, advised_scans, advised_auto; /* at the last task advise-layout */
+    uint64_t early_task; /* the last compaction, if it was only for a few tiny files */
 };
 struct maintenance_needs {
     uint32_t warehouse;
@@ -82,6 +92,9 @@ struct maintenance_needs {
     struct maintenance_moment moment; /* of the current snapshot */
     struct maintenance_marks marks;   /* the marks after all tasks that are due have been made */
     struct retention retention;
+    struct table_layout layout;
+    bool rebases_appends; /* The table has commit.append-rebase.enabled. */
+    bool merges_early;    /* The compaction is due only for a few tiny files. */
     struct maintenance_advice advice[MAINTENANCE_KINDS];
 };
 /* What has become of a task. One that was removed has ended, and is not done. */
@@ -103,7 +116,7 @@ status catalog_maintenance_find(struct catalog_context *context, struct str ware
 /* Notes the task for the compaction that is due. `has_begun`: it is an older one, whose plan may
  * lack the newest files. */
 void catalog_maintenance_made(struct maintenance_needs *needs, uint64_t task, bool has_begun);
-/* Copies the marks of a table to another table, which takes its place. */
+/* Copies the marks and the workload of a table to another table, which takes its place. */
 status maintenance__copy(struct catalog_context *context, uint32_t warehouse, uint64_t from,
                          uint64_t to);
 /* A task of this kind was made and has not done its work: the table is judged as if there had been

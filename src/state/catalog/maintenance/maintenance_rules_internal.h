@@ -82,6 +82,27 @@ static inline bool maintenance__has_grown(uint64_t now, uint64_t more, uint64_t 
 /* Reads the stored marks of the table that `needs` names, for catalog_maintenance_decide. */
 status maintenance__read_marks(struct catalog_context *context, struct maintenance_needs *needs);
 
+/* Reads what the rules need of a table. The caller sets `context` and `out`. */
+status maintenance__open(struct check *check, struct str warehouse,
+                         const struct catalog_ident *ident);
+/* The same for the table that a task's input names. *out_is_there is false if
+ * that table is gone, or has another UUID than the task has seen. */
+status maintenance__open_of_task(struct check *check, const struct json *input, struct str uuid,
+                                 bool *out_is_there);
+
+/* table_layout.c */
+status maintenance__read_layout(struct check *check);
+status maintenance__check_layout(struct check *check);
+
+/* maintenance_clustering.c: whether a compaction is due for the keys. It moves the marks. */
+status maintenance__check_clustering(struct check *check, uint64_t target_bytes, bool *out_is_due);
+/* Counts a compaction that has ended. True: another pass must look at the same partitions. */
+bool maintenance__settle_pass(struct maintenance_marks *marks, const struct json *result,
+                              uint64_t ended_ms);
+/* Whether none of the newest `snapshots` from `since_ms` on has removed rows. */
+status maintenance__is_appending(struct check *check, size_t snapshots, uint64_t since_ms,
+                                 bool *out);
+
 /* maintenance_verify.c */
 status maintenance__check_verification(struct check *check);
 

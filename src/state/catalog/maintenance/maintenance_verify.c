@@ -6,9 +6,7 @@
  * commit. If a check needs more requests than a day's budget, the next one waits until the budget
  * has covered them. A check that a user has asked for counts, too.
  */
-#include "state/catalog/ident.h"
 #include "state/catalog/maintenance/maintenance_rules_internal.h"
-#include "state/catalog/operations.h"
 #include "state/kv/cluster_version.h"
 
 #include <inttypes.h>
@@ -75,24 +73,6 @@ status maintenance__note_copy(struct catalog_context *context, uint32_t warehous
     return catalog_maintenance_decide(context, &needs);
 }
 
-/* NOT_FOUND: the name belongs to another table by now. */
-static status find_checked(struct catalog_context *context, const struct json *input,
-                           struct str uuid, struct maintenance_needs *out)
-{
-    struct catalog_warehouse warehouse;
-    struct catalog_ident ident;
-    struct catalog__place place;
-    struct table_header header;
-    TRY(catalog_ident_read(input, "table", "a task", context->arena, context->diag, &ident));
-    TRY(catalog_warehouse_get(context->view, context->arena, json_text(input, "warehouse"),
-                              context->options, context->diag, &warehouse));
-    TRY(names__object_find(context, &warehouse, &ident, CATALOG_OBJECT_TABLE, &place, &out->table));
-    out->warehouse = warehouse.id;
-    TRY(table__header_get(context->view, context->arena, warehouse.id, out->table, context->diag,
-                          &header));
-    return str_eq_nocase(header.uuid, uuid) ? OK : (status){STATUS_NOT_FOUND};
-}
-
 status catalog_maintenance_verified(struct catalog_context *context,
                                     const struct maintenance_verified *check,
                                     uint64_t *out_replaced)
@@ -106,14 +86,10 @@ status catalog_maintenance_verified(struct catalog_context *context,
     TRY(cluster_version_reached(context->view, CLUSTER_VERSION_0_5_1, context->diag, &is_known));
     if (!is_known || json_get(result, "damaged") == NULL)
         return OK;
-    status found = find_checked(context, input, json_text(result, "table-uuid"), &needs);
-    if (status_class_of(found.code) == CLASS_NOT_FOUND ||
-        status_class_of(found.code) == CLASS_INVALID) {
-        diag_reset(context->diag);
+    TRY(maintenance__open_of_task(&(struct check){.context = context, .out = &needs}, input,
+                                  json_text(result, "table-uuid"), &is_known));
+    if (!is_known)
         return OK;
-    }
-    TRY(found);
-    TRY(maintenance__read_marks(context, &needs));
     marks->verified_ms = now;
     if (!property_flag(input, "all", false)) /* automatic checks cost less than those */
         marks->verify_requests = check->requests;

@@ -171,8 +171,8 @@ static status is_allowed(struct catalog_context *context, const struct catalog_a
     return *out ? OK : is_behind_rewrites(context, append, out);
 }
 
-uint64_t append__follows(struct catalog_context *context, const struct catalog_request *request,
-                         const struct catalog_warehouse *warehouse)
+void append__find_race(struct catalog_context *context, const struct catalog_request *request,
+                       const struct catalog_warehouse *warehouse, struct catalog_response *out)
 {
     struct catalog_append append = {0};
     struct diag ignored = {0};
@@ -181,9 +181,11 @@ uint64_t append__follows(struct catalog_context *context, const struct catalog_r
     own.diag = &ignored;
     if (request->is_last_try || !read_change(request, &append) ||
         !is_ok(find_table(&own, request, warehouse, &append)) ||
-        !is_ok(is_allowed(&own, &append, &allowed)) || !allowed)
-        return 0;
-    return (uint64_t)append.warehouse << 48 | append.object_id;
+        !is_ok(is_allowed(&own, &append, &allowed)))
+        return;
+    out->follows = allowed ? (uint64_t)append.warehouse << 48 | append.object_id : 0;
+    out->lost_table = allowed ? 0 : append.object_id;
+    out->lost_warehouse = append.warehouse;
 }
 
 /* The retention of the branch must be the one that the writer expects: the writer sends it, too. */
