@@ -519,6 +519,27 @@ def compacted(m: Maker, catalog: RestCatalog) -> None:
     assert len(list(table.scan().plan_files())) == 1, "no compaction came"
 
 
+def clustered(m: Maker, catalog: RestCatalog) -> None:
+    """Scans that were counted, the advice for them, and files that are sorted by its keys."""
+    table = catalog.create_table(("shop", "clustered"), pa.schema([("id", pa.int64())]))
+    with table.transaction() as change:
+        for first in range(4):
+            change.append(pa.table({"id": pa.array(range(first, 40000, 4), pa.int64())}))
+        size = int(change.table_metadata.snapshots[0].summary["added-files-size"])
+        change.set_properties({"write.target-file-size-bytes": str(size),
+                               "maintenance.enabled": "false"})
+    for _ in range(100):
+        m.ask("POST", "/v1/lake/namespaces/shop/tables/clustered/plan",
+              {"filter": {"type": "eq", "term": "id", "value": 1}})
+    m.cli("cost", "measure", "--warehouse", "lake")
+    with subprocess.Popen([m.binary, "worker", "--uri", m.uri],
+                          stderr=subprocess.DEVNULL) as worker:
+        said = m.cli("table", "cluster", "shop.clustered", "--by", "auto", "--now", "--warehouse",
+                     "lake")
+        worker.terminate()
+    assert "tarn has chosen" in said, said
+
+
 def copies(m: Maker) -> None:
     """A copy, a moved table, a fenced source, and a standby that has no worker any more."""
     for name in ("original", "copies", "promoted", "standby"):
@@ -928,6 +949,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
         say(step.__name__)
         step(m)
     compacted(m, catalog)
+    clustered(m, catalog)
     delta_tables(m, catalog)
     hive_tables(m, catalog)
     hive_details(m)
