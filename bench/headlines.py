@@ -190,6 +190,25 @@ HEADLINES: dict[str, tuple[str, str, str, Form]] = {
         ("cloud", "goals", "expire_ratio_spark", SPEED),
     "Searching that table for orphans, compared with Spark":
         ("cloud", "goals", "orphans_ratio_spark", SPEED),
+    "Fewer bytes with learned keys, TPC-H's lineitem": ("layout", "goals", "gain_tpch", PLAIN),
+    "Fewer bytes with learned keys, a flat star schema": ("layout", "goals", "gain_flat", PLAIN),
+    "Fewer bytes with learned keys, events": ("layout", "goals", "gain_events", PLAIN),
+    "Bytes read with learned keys, over those with the best keys":
+        ("layout", "goals", "learned_over_best", PLAIN),
+    "Fewer bytes that DuckDB fetches for a lookup by the key":
+        ("layout", "goals", "gain_lookup", PLAIN),
+    "Error of the predicted saving, as a share of it":
+        ("layout", "goals", "prediction_error", PLAIN),
+    "Rewrites of each byte while a table grows to 1,024 files":
+        ("layout", "goals", "rewrites_per_byte", PLAIN),
+    "Files that one key meets in that table": ("layout", "goals", "files_per_key", PLAIN),
+    "Keeping that table clustered by CPU time, compared with Spark":
+        ("layout", "goals", "upkeep_ratio_spark", SPEED),
+    "Bytes rewritten without a gain": ("layout", "goals", "needless_bytes", PLAIN),
+    "DuckDB's lookups during a stream of inserts, compared with DuckLake":
+        ("ducklake", "goals", "lookup_ratio", SPEED),
+    "Those inserts, compared with DuckLake": ("ducklake", "goals", "insert_ratio", SPEED),
+    "The client's share of such an insert": ("ducklake", "goals", "insert_client_share", PLAIN),
     "A commit's work in instructions, compared with no history":
         ("points", "goals", "commit_overhead", AMOUNT),
     "State that history adds per commit (bytes)": ("points", "goals", "bytes_per_commit", PLAIN),

@@ -56,12 +56,14 @@ check_types() {
     wrong=0
     for package in tools tools/reference tools/setup tools/site contrib bench bench/append \
         bench/cloud bench/cluster bench/compact bench/gc bench/plan bench/ingest \
-        bench/revocation bench/tracing bench/undo demo deploy/monitoring packaging test \
-        test/support; do
+        bench/revocation bench/tracing bench/undo bench/layout bench/ducklake demo \
+        deploy/monitoring packaging test test/support; do
         strict=
         case $package in
         tools | contrib) strict=--check-untyped-defs ;;
-        bench/cloud | deploy/* | packaging | test* | tools/*) strict=--disallow-untyped-defs ;;
+        bench/cloud | bench/layout | bench/ducklake | deploy/* | packaging | test* | tools/*)
+            strict=--disallow-untyped-defs
+            ;;
         esac
         # shellcheck disable=SC2086 # one option or none
         .cache/lint/bin/mypy --ignore-missing-imports --follow-imports=silent --no-error-summary \

@@ -162,11 +162,12 @@ class CloudStore:
     before      gets each request when its answer is due, in the store's thread. It may change
                 objects, or raise Refusal(503, "SlowDown")
     requests    the number of all requests so far
+    sent_bytes  the size of all bodies that it has sent so far
     waiting     the number of those that have no answer yet
     """
 
     def __init__(self, latency_s: float = 0) -> None:
-        self.latency_s, self.requests, self.waiting = latency_s, 0, 0
+        self.latency_s, self.requests, self.waiting, self.sent_bytes = latency_s, 0, 0, 0
         self.before: Callable[[Request], object] = lambda _: None
         self._buckets: dict[str, s3_model.Bucket] = {}
         self._lock, self._numbers = threading.RLock(), itertools.count(1)
@@ -321,4 +322,5 @@ class CloudStore:
             answer = refusal.answer
         finally:
             self.waiting -= 1
+        self.sent_bytes += 0 if request.method == "HEAD" else len(answer.body)
         connection.send(request, answer)
