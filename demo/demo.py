@@ -30,6 +30,7 @@ from pyiceberg.types import BooleanType, LongType, StringType  # noqa: E402
 
 import answers  # noqa: E402
 import both_formats  # noqa: E402
+import clustering  # noqa: E402
 import dataset  # noqa: E402
 import engines  # noqa: E402
 import healing  # noqa: E402
@@ -410,11 +411,13 @@ def run(options, report):
     start(node, report, "Start a node")
     try:
         demo = Demo(report, node.uri, options.warehouse or "lake",
-                    ("clicks", both_formats.TABLE, *(["orders"] if options.stream else [])))
+                    ("clicks", both_formats.TABLE, clustering.TABLE,
+                     *(["orders"] if options.stream else [])))
         demo.work()
         restoring.damage_and_restore(demo, node.binary, NAMESPACE)
         both_formats.write(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
         healing.heal(report, demo.catalog, node.uri, demo.warehouse, NAMESPACE)
+        clustering.make_cheaper(demo, node.binary, NAMESPACE)
         if options.stream:
             import stream  # only here, for it needs Kafka's client
             stream.flow(report, node, demo.warehouse, NAMESPACE)

@@ -10,7 +10,7 @@ from pyiceberg.expressions import EqualTo
 import engines
 
 
-def _tarn(binary: str, demo: Any, *words: str) -> Any:
+def tarn(binary: str, demo: Any, *words: str) -> Any:
     done = subprocess.run(
         [binary, *words, "--uri", demo.uri, "--warehouse", demo.warehouse, "--json"],
         capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL)
@@ -32,11 +32,11 @@ def damage_and_restore(demo: Any, binary: str, namespace: str) -> None:
     """Three steps: the damage, a look at the time before it, and the restore."""
     good = "before-job"
     with demo.report.step("Create a point, and let a bad job damage five tables") as step:
-        if any(point["name"] == good for point in _tarn(binary, demo, "point", "list")["points"]):
-            _tarn(binary, demo, "point", "drop", good, "--yes")  # An interrupted demo has left it.
-        _tarn(binary, demo, "point", "create", good, "--namespace", namespace, "--keep", "10m")
+        if any(point["name"] == good for point in tarn(binary, demo, "point", "list")["points"]):
+            tarn(binary, demo, "point", "drop", good, "--yes")  # An interrupted demo has left it.
+        tarn(binary, demo, "point", "create", good, "--namespace", namespace, "--keep", "10m")
         _damage(demo, namespace)
-        changes = _tarn(binary, demo, "diff", good)["changes"]
+        changes = tarn(binary, demo, "diff", good)["changes"]
         found = {change.get("name"): change["change"] for change in changes}
         step.check("tarn diff names them", found == {
             "flights": "changed", "airlines": "changed", "planes": "changed",
@@ -50,11 +50,11 @@ def damage_and_restore(demo: Any, binary: str, namespace: str) -> None:
         step.note(f"DuckDB finds every row in the warehouse {past}")
     with demo.report.step("Restore all five with one command") as step:
         words = ["restore", "--to", good, "--yes"]
-        result = _tarn(binary, demo, *words)
+        result = tarn(binary, demo, *words)
         step.check("five steps", len(result["steps"]) == 5 and not result["left"], result)
         for name in demo.expected:
             demo.check_pyiceberg(step, name)
         # The points would keep these tables when the demo's next run purges them.
         for point in (good, result["undo-point"]):
-            _tarn(binary, demo, "point", "drop", point, "--yes")
+            tarn(binary, demo, "point", "drop", point, "--yes")
         step.note(f"tarn {' '.join(words)}")

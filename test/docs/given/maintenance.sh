@@ -78,6 +78,23 @@ for path in paths:  # PyIceberg adds only files with the table's spelling
 PYTHON
 }
 
+# The events of 90 days in their order, beside the table shop.orders.
+given_events() {
+    given_shop && python - <<'PYTHON'
+import numpy as np
+import pyarrow as pa
+from pyiceberg.catalog import load_catalog
+
+dice, count = np.random.default_rng(1), 3000000
+rows = pa.table({
+    "day": np.datetime64("2026-01-01") + np.arange(count) * 90 // count,
+    "customer": dice.integers(0, 100000, count), "amount": dice.integers(0, 100000, count),
+    "kind": pa.array(["view", "click", "sale"]).take(dice.integers(0, 3, count))})
+catalog = load_catalog("tarn", type="rest", uri="http://127.0.0.1:8181")
+catalog.create_table("shop.events", rows.schema).append(rows)
+PYTHON
+}
+
 # TABLE: a file that a failed writer left in the table's folder five days ago.
 given_orphan() {
     local folder
