@@ -24,6 +24,7 @@ enum {
     FILES_MORE = 100,   /* more data files than the new bytes need */
     DELETES_MORE = 100, /* more delete files than the mark; also of one data file */
     TINY_COMMITS = 8,
+    STREAM_COMMITS = 32, /* Fewer appends may be a script's, whose next statement is a DELETE. */
     TINY_BYTES = 1 << 20,
     ROW_BYTES = 100, /* a guess for files of unknown size */
     SIZE_FACTOR = 4, /* a file is good enough from a quarter of the wanted size to four times it */
@@ -200,10 +201,11 @@ static status has_tiny_files(struct check *check, const struct figures *now, boo
     uint64_t files = less(now->files, marks->files);
     uint64_t commits = less(now->moment.sequence_number, marks->since.sequence_number);
     /* With many files in each commit, they are in different partitions. */
-    *out = !marks->is_behind && commits >= TINY_COMMITS && files >= TINY_COMMITS &&
-           files <= 2 * commits && are_tiny(check, now, files);
+    *out = !marks->is_behind && now->moment.sequence_number >= STREAM_COMMITS &&
+           commits >= TINY_COMMITS && files >= TINY_COMMITS && files <= 2 * commits &&
+           are_tiny(check, now, files);
     if (*out)
-        TRY(maintenance__is_appending(check, 2 * (size_t)TINY_COMMITS, 0, out));
+        TRY(maintenance__is_appending(check, STREAM_COMMITS, 0, out));
     if (*out) {
         marks->files = now->files;
         marks->bytes = now->bytes;
