@@ -9,6 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 from lake import TASKS
+from pyiceberg.types import LongType
 from waiting import until
 
 ROWS = 8192
@@ -114,18 +115,32 @@ def case_keys_without_gain(lake, _options):
 
 
 def case_inside_one_file(lake, _options):
-    """Only the row groups of a single file can be skipped."""
+    """Only row groups can be skipped in a small table, whose files are too few to be merged."""
     lake.world.worker()
-    rows = batch(np.random.default_rng(1), 0, 500000)
+    rows = batch(np.random.default_rng(1), 0, 800000)
     table = lake.catalog.create_table("ns.t", rows.schema, properties={
         "maintenance.enabled": "false", "write.parquet.row-group-limit": "100000"})
-    table.append(rows)
+    for first in range(0, rows.num_rows, 200000):
+        table.append(rows.slice(first, 200000))
     assert cluster(lake, "t", "--by", "at", "--now")["passes"] == 0
     assert cluster(lake, "t", "--by", "a", "--now")["added-data-files"] == 1
     footer = pq.read_metadata(io.BytesIO(files.read(lake.data_files("t")[0])))
     bounds = [footer.row_group(at).column(1).statistics for at in range(footer.num_row_groups)]
     assert len(bounds) >= 4 and all(one.max <= next_.min for one, next_ in zip(bounds, bounds[1:]))
     assert cluster(lake, "t", "--now")["passes"] == 0
+    assert cluster(lake, "t", "--by", "a,b", "--now")["passes"] == 1
+    assert cluster(lake, "t", "--now")["passes"] == 0 and is_same(lake, "t", rows)
+
+
+def case_other_keys(lake, _options):
+    """New keys cost one rewrite, also if the sorted files turn out smaller than the target."""
+    lake.world.worker()
+    table, _ = filled(lake, "t", 7)
+    lake.set("t", {"write.target-file-size-bytes": str(
+        int(table.properties["write.target-file-size-bytes"]) * 7 // 6)})
+    for keys in "a", "a,b", "b":
+        assert cluster(lake, "t", "--by", keys, "--now")["passes"] == 1, keys
+        assert cluster(lake, "t", "--now")["passes"] == 0, keys
 
 
 def case_automatic_clustering(lake, _options):
@@ -150,11 +165,20 @@ def case_automatic_clustering(lake, _options):
 
 def case_wrong_keys(lake, _options):
     lake.catalog.create_table("ns.t", pa.schema(
-        [*((name, pa.int64()) for name in ("price", "b", "c", "d", "auto")),
+        [*((name, pa.int64()) for name in ("price", "b", "c", "d", "auto", 'x,"y"')),
          ("tags", pa.list_(pa.string()))]))
-    for keys, words in (("prize", 'did you mean "price"'), ("b,b", "twice"), ("b,", 'no column ""'),
+    for keys, words in (("prize", 'did you mean "price"'), ("b,b", "twice"), ("b,", "is empty"),
+                        ("zorder(b,c)", "as in `a`"), ('"b', "closing"),
                         ("price,b,c,d,auto", "at most 4"), ("tags.element", "list or map")):
         assert words in lake.tarn("table", "cluster", "ns.t", "--by", keys, code=1), keys
+    lake.tarn("table", "cluster", "ns.t", "--by", "b", "--now", "-p", "bogus=1", code=1)
+    assert "cluster-by" not in cluster(lake, "t")
+    assert "at most 4" in lake.tarn("policy", "create", "ns.p", "data-compaction",
+                                    "cluster-by=a,b,c,d,e", code=1)
+    assert cluster(lake, "t", "--by", '`x,"y"` , B')["cluster-by"] == '"x,""y""", b'
+    lake.table("t").update_schema().rename_column("b", "e").commit()
+    lake.table("t").update_schema().add_column("b", LongType()).commit()
+    assert cluster(lake, "t")["cluster-by"] == '"x,""y""", e'
     assert cluster(lake, "t", "--by", " SORT( auto ) ")["cluster-by"] == "sort(auto)"
     lake.set("t", {"maintenance.cluster-by": "gone"})
     assert 'no column "gone"' in lake.tarn("table", "advise", "ns.t")
@@ -162,18 +186,18 @@ def case_wrong_keys(lake, _options):
 
 
 def case_tiny_appends(lake, _options):
-    """A stream's files are merged after eight commits, without the large file before them."""
+    """A stream's files are merged early, without the large file before them."""
     lake.world.worker()
     dice = np.random.default_rng(1)
     table = lake.catalog.create_table("ns.t", batch(dice, 0).schema)
     table.append(batch(dice, 0, 100000))
     (large,) = lake.data_files("t")
-    for _ in range(2):
-        for number in range(8):
+    for count in 31, 8:
+        for number in range(count):
             table.append(batch(dice, number, 10))
         until(lambda: len(lake.data_files("t")) < 6, "the tiny files are merged")
         until_idle(lake, "t")
-    assert large in lake.data_files("t") and table.refresh().scan().count() == 100160
+    assert large in lake.data_files("t") and table.refresh().scan().count() == 100390
     tasks = lake.admin.call("GET", TASKS)["tasks"]
     assert sum(each["kind"] == "compact" for each in tasks) == 1, json.dumps(tasks)
 

@@ -89,7 +89,10 @@ def case_advice_from_reports(lake, _options):
     saving, = until(lambda: lake.json("cost", "advise")["savings"], "the advice is stored")
     assert (saving["kind"], saving["bytes"]) == (
         "cluster", found["bytes-before"] - found["bytes-after"]), saving
-    cluster(lake, "t", "--by", "a", "--now")
+    lake.set("t", {"maintenance.enabled": "false", "maintenance.cluster-by": "at"})
+    assert not lake.json("cost", "advise")["savings"], "that advice was for other keys"
+    lake.set("t", {"maintenance.enabled": "true", "maintenance.cluster-by": "a"})
+    cluster(lake, "t", "--now")
     assert not lake.json("cost", "advise")["savings"]
     outcome = until_compared(lake, table, met(table, rows, "a") / 16)
     assert outcome["before"] > 0.95 and abs(outcome["predicted"] - outcome["reported"]) < 0.02

@@ -9,6 +9,7 @@
 #include "cli/signals.h"
 #include "cli/table/layout_print.h"
 #include "cli/task.h"
+#include "state/jobs/input.h"
 #include "table/clustering/keys.h"
 #include "table/iceberg/table.h"
 
@@ -231,13 +232,31 @@ static int run(struct clustering *self)
     return CLI_OK;
 }
 
+/* A mistake in -p must not show only after the keys have changed. */
+static status check_options(struct cli *cli, struct diag *diag)
+{
+    const struct json *options = NULL;
+    struct json_writer w;
+    struct buf text;
+    buf_init(&text, cli->arena, SIZE_MAX);
+    json_writer_init(&w, &text);
+    jw_object(&w);
+    TRY(task_write_options(cli, &w, diag));
+    jw_end(&w);
+    TRY(json_parse_buf(&text, diag, &options));
+    return jobs_input_check(STR("compact"), options, JOBS_READ_BY_TARN, diag);
+}
+
 int cli_table_cluster(struct cli *cli)
 {
     struct clustering self = {cli};
+    struct diag diag = {.count = 0};
     if (args_has(cli->args, "property") && !args_has(cli->args, "now"))
         return print_problem(cli, CLI_USAGE, "-p gives options to the compactions of --now", NULL,
                              "add --now, or put the options into a compaction policy");
-    int exit_code = client_refuse_past(cli);
+    status checked = check_options(cli, &diag);
+    int exit_code =
+        is_ok(checked) ? client_refuse_past(cli) : print_status(cli, checked, &diag, NULL);
     exit_code = exit_code == CLI_OK ? verb_begin(cli, true, &self.name, &self.client) : exit_code;
     if (exit_code != CLI_OK)
         return exit_code;

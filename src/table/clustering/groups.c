@@ -42,6 +42,7 @@ struct chooser {
     struct box *points;
     struct clustering_placed *placed, *spare; /* for the points */
     size_t group_count;
+    bool has_new_keys; /* Most bytes have no mark. */
 };
 
 /* Some of the files, and what sorting them would give. */
@@ -73,14 +74,17 @@ static double reach_of(const struct chooser *chooser, const struct box *box, dou
     const struct clustering_keys *keys = &chooser->rules->keys;
     double reach = 1;
     double widths = 0;
+    double widest = 0;
     size_t ranges = 0;
     for (size_t i = 0; i < keys->count && (keys->is_curve || ranges == 0); i++) {
         reach *= box->of[i].is_one_value ? width_of(&box->of[i]) : 1;
         widths += box->of[i].is_one_value ? 0 : width_of(&box->of[i]);
+        widest = larger(widest, box->of[i].is_one_value ? 0 : width_of(&box->of[i]));
         ranges += !box->of[i].is_one_value;
     }
+    /* Slices along one key are as good as a curve on average, but new keys must serve each one. */
     for (size_t i = 0; i < ranges; i++)
-        reach *= widths / (double)ranges;
+        reach *= chooser->has_new_keys ? widest : widths / (double)ranges;
     return larger(reach, larger(bytes, 1) / chooser->bytes);
 }
 
@@ -298,8 +302,12 @@ static status open_chooser(struct chooser *chooser, struct clustering_placed **o
         TRY(clustering_axis_make(rules->types[key], bounds, chooser->count, chooser->arena,
                                  chooser->diag, &chooser->axes[key]));
     }
-    for (size_t i = 0; i < chooser->count; i++)
+    double unmarked = 0;
+    for (size_t i = 0; i < chooser->count; i++) {
         chooser->bytes += (double)u64_max(chooser->files[i].bytes, 1);
+        unmarked += chooser->files[i].spread == 0 ? (double)chooser->files[i].bytes : 0;
+    }
+    chooser->has_new_keys = rules->is_thorough && unmarked * 2 > chooser->bytes;
     for (size_t i = 0; i < chooser->count; i++) {
         struct clustering_file *file = &chooser->files[i];
         const struct box box = box_of(chooser, i);
@@ -338,9 +346,9 @@ status clustering_choose(const struct clustering_rules *rules, struct clustering
     return is_taken ? OK : try_bands(&chooser, ordered, ordered + count);
 }
 
-status clustering_gain(const struct clustering_rules *rules, struct clustering_file *parts,
-                       size_t count, uint64_t outputs, struct arena *arena, struct diag *diag,
-                       double *out)
+status clustering_gains(const struct clustering_rules *rules, struct clustering_file *parts,
+                        size_t count, uint64_t outputs, struct arena *arena, struct diag *diag,
+                        bool *out)
 {
     struct chooser chooser = {rules, parts, count, arena, diag};
     struct clustering_placed *ordered = NULL;
@@ -348,7 +356,7 @@ status clustering_gain(const struct clustering_rules *rules, struct clustering_f
     TRY(make_room(&chooser, outputs));
     struct trial all = trial_of(&chooser, ordered, count);
     predict(&chooser, &all, u64_min(outputs, OUTPUTS_MAX));
-    *out = all.reach / all.new_reach;
+    *out = all.reach >= all.new_reach * gain_least;
     return OK;
 }
 

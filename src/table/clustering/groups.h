@@ -39,10 +39,10 @@ enum { CLUSTERING_GROUP_FILES_MAX = 2048 };
 /* The groups live in the arena. NOMEM. */
 status clustering_choose(const struct clustering_rules *rules, struct clustering_file *files,
                          size_t count, struct arena *arena, struct diag *diag);
-/* The factor by which the reach of these parts falls if they are sorted into `outputs`. NOMEM. */
-status clustering_gain(const struct clustering_rules *rules, struct clustering_file *parts,
-                       size_t count, uint64_t outputs, struct arena *arena, struct diag *diag,
-                       double *out);
+/* Whether it is worth sorting these parts, such as row groups, into `outputs`. NOMEM. */
+status clustering_gains(const struct clustering_rules *rules, struct clustering_file *parts,
+                        size_t count, uint64_t outputs, struct arena *arena, struct diag *diag,
+                        bool *out);
 
 /*
  * A prediction may fail, for example if the key has no bounds. The same files must not be sorted

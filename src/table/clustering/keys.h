@@ -28,6 +28,15 @@ struct clustering_keys {
 enum clustering_mode { CLUSTERING_NONE, CLUSTERING_DECLARED, CLUSTERING_AUTO };
 enum clustering_mode clustering_mode_of(struct str text);
 
+struct clustering_names {
+    size_t count;
+    bool is_sorted;
+    struct str of[CLUSTERING_KEYS_MAX];
+};
+/* Reads declared keys without a schema. ILLEGAL_ARGUMENT. */
+status clustering_names_parse(struct str text, struct arena *arena, struct diag *diag,
+                              struct clustering_names *out);
+
 /* Whether files have bounds by which readers can skip on this column. */
 bool clustering_takes(const struct schema_field *field);
 /*

@@ -158,7 +158,7 @@ void clustering_shape_describe(const struct clustering_shape *shape, const struc
         buf_str(out, i > 0 ? STR(" AND ") : STR(""));
         buf_str(out, field != NULL ? field->full_name : STR("(dropped column)"));
         if (term->values > 1)
-            buf_printf(out, " IN (%u values)", term->values);
+            buf_printf(out, " IN (up to %u values)", term->values);
         else
             buf_str(out, str_from(texts[term->test]));
     }

@@ -3,7 +3,8 @@
  * compact_cluster.c - chooses the groups of a clustered table (table/clustering/groups.h).
  *
  * A partition with few files gains nothing by its files' bounds, but much by those of their row
- * groups. Only a footer shows these, so it is read for each unsorted file that most lookups meet.
+ * groups. Only footers show these. They are read for each unsorted file that most lookups meet, or
+ * for all files of a partition that would fit into one.
  */
 #include "io/net/parallel.h"
 #include "table/parquet/bound.h"
@@ -12,7 +13,7 @@
 
 #include <stdlib.h>
 
-enum { ROW_GROUPS_MIN = 3, WIDE_ONE_IN = 16, FILE_MEMORY_BYTES = 256 << 20 };
+enum { ROW_GROUPS_MIN = 3, WIDE_ONE_IN = 16, JOINED_MAX = 16, FILE_MEMORY_BYTES = 256 << 20 };
 
 status compact_ask_layout(struct worker_task *task, const struct remote_table *table,
                           struct diag *diag, const struct json **out)
@@ -60,21 +61,28 @@ status compact_keep_ranges(const struct compact_job *job, const struct manifest_
     return OK;
 }
 
-/* --- the row groups of one file --- */
+/* --- row groups --- */
+
+/* Files that may be sorted together for the sake of their row groups. */
+struct suspect {
+    struct compact_file *files;
+    size_t count;
+    uint64_t rows, bytes;
+    struct clustering_group group;
+};
 
 struct inspection {
     const struct compact_job *job;
     struct clustering_rules rules;
-    struct compact_file **files;
+    struct suspect *suspects;
     size_t count;
-    struct clustering_group *alone; /* a group for each of these files */
 };
 
-static uint64_t new_row_groups(const struct compact_job *job, const struct compact_file *file)
+static uint64_t new_row_groups(const struct compact_job *job, const struct suspect *suspect)
 {
     const struct parquet_layout layout = parquet_layout_of(job->table.metadata->properties);
-    return layout.skipped_rows > 0 ? file->rows / layout.skipped_rows
-                                   : file->size_bytes / layout.row_group_bytes;
+    return layout.skipped_rows > 0 ? suspect->rows / layout.skipped_rows
+                                   : suspect->bytes / layout.row_group_bytes;
 }
 
 static status read_range(const struct parquet_file *file, size_t group, int32_t id,
@@ -98,42 +106,55 @@ static status read_range(const struct parquet_file *file, size_t group, int32_t 
     return no_memory ? (status){STATUS_NOMEM} : OK;
 }
 
-static status gain_inside(const struct inspection *inspection, const struct compact_file *file,
-                          struct arena *arena, struct diag *diag, double *out)
+/* Adds a struct clustering_file to `parts` for each row group. */
+static status read_parts(const struct inspection *inspection, const struct compact_file *file,
+                         struct diag *diag, struct buf *parts)
 {
     const struct clustering_rules *rules = &inspection->rules;
     const struct compact_source *source = &inspection->job->snapshot.files[file->index];
-    struct clustering_file *parts = NULL;
-    struct scan_range *ranges = NULL;
+    struct arena *arena = parts->arena;
     struct parquet_file footer;
     TRY(compact_read_footer(inspection->job, source->path, NULL, (int64_t)source->size_bytes, arena,
                             diag, &footer));
-    size_t count = footer.row_group_count;
-    if (count == 0)
-        return OK;
-    TRY(ALLOCATE(arena, parts, count, diag));
-    TRY(ALLOCATE(arena, ranges, count * rules->keys.count, diag));
-    for (size_t i = 0; i < count; i++) {
-        parts[i] = (struct clustering_file){ranges, (uint64_t)footer.row_groups[i].size_bytes};
+    for (size_t i = 0; i < footer.row_group_count; i++) {
+        struct scan_range *ranges = NULL;
+        TRY(ALLOCATE(arena, ranges, rules->keys.count, diag));
         for (size_t key = 0; key < rules->keys.count; key++)
-            TRY(read_range(&footer, i, rules->keys.ids[key], rules->types[key], arena, ranges++));
+            TRY(read_range(&footer, i, rules->keys.ids[key], rules->types[key], arena,
+                           &ranges[key]));
+        const struct clustering_file part = {ranges, (uint64_t)footer.row_groups[i].size_bytes};
+        buf_str(parts, (struct str){(const char *)&part, sizeof(part)});
     }
-    return clustering_gain(rules, parts, count, new_row_groups(inspection->job, file), arena, diag,
-                           out);
+    return buf_finish(parts, "the row groups of a file", diag);
+}
+
+static status gains_inside(const struct inspection *inspection, const struct suspect *suspect,
+                           struct arena *arena, struct diag *diag, bool *out)
+{
+    struct buf parts;
+    buf_init(&parts, arena, SIZE_MAX);
+    for (size_t i = 0; i < suspect->count; i++)
+        TRY(read_parts(inspection, &suspect->files[i], diag, &parts));
+    if (parts.size == 0)
+        return OK;
+    return clustering_gains(&inspection->rules, BUF_ITEMS(parts, struct clustering_file),
+                            BUF_COUNT(parts, struct clustering_file),
+                            new_row_groups(inspection->job, suspect), arena, diag, out);
 }
 
 /* A file that cannot be read stays. Verification reports it. */
 static status inspect(void *context, size_t index, struct diag *diag)
 {
     const struct inspection *inspection = context;
+    struct suspect *suspect = &inspection->suspects[index];
     struct arena arena;
-    double gain = 0;
+    bool gains = false;
     TRY(worker_task_check(inspection->job->task, diag));
     arena_init(&arena, allocator_heap(), FILE_MEMORY_BYTES);
-    status result = gain_inside(inspection, inspection->files[index], &arena, diag, &gain);
+    status result = gains_inside(inspection, suspect, &arena, diag, &gains);
     arena_deinit(&arena);
-    if (gain >= 2)
-        inspection->files[index]->cluster = &inspection->alone[index];
+    for (size_t i = 0; gains && i < suspect->count; i++)
+        suspect->files[i].cluster = &suspect->group;
     if (result.code != STATUS_INVALID && result.code != STATUS_UNSUPPORTED &&
         result.code != STATUS_NOT_FOUND)
         return result;
@@ -141,15 +162,20 @@ static status inspect(void *context, size_t index, struct diag *diag)
     return OK;
 }
 
-static status sort_alone(struct inspection *inspection, struct arena *arena, struct diag *diag)
+static void add_suspect(struct inspection *inspection, struct compact_file *files, size_t count)
 {
-    TRY(ALLOCATE(arena, inspection->alone, inspection->count + 1, diag));
-    for (size_t i = 0; i < inspection->count; i++)
-        inspection->alone[i] = (struct clustering_group){
-            SIZE_MAX - i,
-            compact_outputs(&inspection->job->rules, inspection->files[i]->size_bytes)};
-    return parallel_run(compact_fetchers(inspection->job, 0), inspection->count, inspect,
-                        inspection, diag);
+    struct suspect made = {files, count};
+    bool has_unsorted = false;
+    for (size_t i = 0; i < count; i++) {
+        made.rows += files[i].rows;
+        made.bytes += files[i].size_bytes;
+        has_unsorted |= files[i].spread == 0;
+    }
+    made.group = (struct clustering_group){SIZE_MAX - inspection->count,
+                                           compact_outputs(&inspection->job->rules, made.bytes)};
+    if (has_unsorted && made.bytes <= inspection->rules.group_bytes_max &&
+        new_row_groups(inspection->job, &made) >= ROW_GROUPS_MIN)
+        inspection->suspects[inspection->count++] = made;
 }
 
 /* --- partitions --- */
@@ -172,13 +198,22 @@ static status choose_in(struct inspection *inspection, struct compact_file *file
         known[i] = (struct clustering_file){job->snapshot.files[files[i].index].ranges,
                                             files[i].size_bytes, files[i].rows, files[i].spread};
     TRY(clustering_choose(&inspection->rules, known, count, arena, diag));
+    uint64_t bytes = 0;
+    bool has_groups = false;
     for (size_t i = 0; i < count; i++) {
         files[i].cluster = known[i].group;
-        if (inspection->rules.is_thorough && known[i].group == NULL && known[i].spread == 0 &&
-            files[i].size_bytes <= inspection->rules.group_bytes_max &&
-            known[i].reach * WIDE_ONE_IN >= 1 && new_row_groups(job, &files[i]) >= ROW_GROUPS_MIN)
-            inspection->files[inspection->count++] = &files[i];
+        has_groups |= known[i].group != NULL;
+        bytes += files[i].size_bytes;
     }
+    if (!inspection->rules.is_thorough)
+        return OK;
+    if (!has_groups && count <= JOINED_MAX && bytes / 2 < inspection->rules.target_bytes) {
+        add_suspect(inspection, files, count);
+        return OK;
+    }
+    for (size_t i = 0; i < count; i++)
+        if (known[i].group == NULL && known[i].reach * WIDE_ONE_IN >= 1)
+            add_suspect(inspection, &files[i], 1);
     return OK;
 }
 
@@ -195,9 +230,7 @@ status compact_cluster(struct compact_job *job, struct compact_file *files, size
         return compact_take_groups(job, groups, files, in_count, arena, diag);
     if (job->rules.rewrite_all || job->rules.changes_spec)
         return OK;
-    inspection.files = ARENA_ARRAY(arena, struct compact_file *, count + 1);
-    if (inspection.files == NULL)
-        return NO_MEMORY(diag);
+    TRY(ALLOCATE(arena, inspection.suspects, count + 1, diag));
     qsort(files, count, sizeof(*files), by_partition);
     for (size_t from = 0; from < count;) {
         size_t to = from + 1;
@@ -206,5 +239,5 @@ status compact_cluster(struct compact_job *job, struct compact_file *files, size
         TRY(choose_in(&inspection, files + from, to - from, arena, diag));
         from = to;
     }
-    return sort_alone(&inspection, arena, diag);
+    return parallel_run(compact_fetchers(job, 0), inspection.count, inspect, &inspection, diag);
 }

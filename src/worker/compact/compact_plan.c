@@ -50,7 +50,7 @@ bool compact_is_candidate(const struct compact_rules *rules, const struct compac
 {
     /* Sorted files of a fair size would lose their narrow bounds if they were merged. */
     uint64_t min_bytes =
-        u64_min(rules->min_bytes, file->spread > 1 ? rules->target_bytes / 4 : UINT64_MAX);
+        u64_min(rules->min_bytes, file->spread > 0 ? rules->target_bytes / 4 : UINT64_MAX);
     return rules->rewrite_all || is_leaving(rules, file) || file->size_bytes < min_bytes ||
            file->cluster != NULL || is_too_large(rules, file) || is_heavy(rules, file) ||
            file->is_unfit;

@@ -28,9 +28,9 @@ static void test_shapes_keep_what_skips_files(void **state)
     static const char *const cases[][2] = {
         {"b = 'x' AND a > 1 AND a IS NOT NULL", "a > ? AND b = ?"},
         {"a >= 1 AND A < 5", "a BETWEEN ? AND ?"},
-        {"a = 1 OR a = 2 OR a = 3", "a IN (4 values)"},
+        {"a = 1 OR a = 2 OR a = 3", "a IN (up to 4 values)"},
         {"a IN (1,2,3,4,5,6,7,8,9)", "a BETWEEN ? AND ?"},
-        {"(a = 1 AND b = 'x') OR (a = 2 AND b < 'x')", "a IN (2 values) AND b < ?"},
+        {"(a = 1 AND b = 'x') OR (a = 2 AND b < 'x')", "a IN (up to 2 values) AND b < ?"},
         {"a = 1 OR b = 'x'", "(no filter)"},
         {"a < 1 OR a > 5", "(no filter)"},
         {"NOT (a < 1 OR b != 'x')", "a > ? AND b = ?"},

@@ -186,6 +186,8 @@ static status check_options(struct catalog_context *context, const struct catalo
     if (policy->type != POLICY_DATA_COMPACTION)
         return OK;
     TRY(json_parse(context->arena, policy->content, &limits, context->diag, &json));
+    struct str keys = json_text(json_get(json, "config"), CLUSTERING_OPTION);
+    struct clustering_names names;
     buf_init(&text, context->arena, SIZE_MAX);
     json_writer_init(&w, &text);
     jw_object(&w);
@@ -194,6 +196,8 @@ static status check_options(struct catalog_context *context, const struct catalo
     TRY(buf_finish(&text, "the config of a policy", context->diag));
     TRY(json_parse(context->arena, buf_view(&text), &limits, context->diag, &json));
     status checked = jobs_input_check(STR("compact"), json, JOBS_READ_BY_TARN, &why);
+    if (is_ok(checked) && clustering_mode_of(keys) == CLUSTERING_DECLARED)
+        checked = clustering_names_parse(keys, context->arena, &why, &names);
     if (is_ok(checked))
         return OK;
     return FAIL(context->diag, INVALID_POLICY,

@@ -2,7 +2,7 @@
 /*
  * table_layout.c - finds a table's keys, and chooses them for "auto". The row is JSON:
  *
- *   "advice"    the last result of advise-layout
+ *   "advice"    the last result of advise-layout, and "advised-for" the hash of the keys then
  *   "forecast"  the earlier result that has proposed the present keys
  *   "chosen"    the keys of "auto", and "chosen-ms" when they last changed or were given up
  *   "verdict"   why "auto" has done what it did
@@ -89,6 +89,10 @@ status maintenance__read_layout(struct check *check)
     layout->advice = json_get(layout->row, "advice");
     json = proposes(layout->advice, layout) ? layout->advice : json_get(layout->row, "forecast");
     layout->forecast = proposes(json, layout) ? json : NULL;
+    /* Its gain is measured against an order that the rows no longer have. */
+    if (layout->advice != layout->forecast &&
+        json_u64_or(layout->row, "advised-for", 0) != clustering_keys_hash(&layout->keys))
+        layout->advice = NULL;
     return OK;
 }
 
@@ -335,6 +339,7 @@ static status store(struct catalog_context *context, const struct maintenance_ne
     json_writer_init(&w, &row);
     jw_object(&w);
     jw_put_value(&w, "advice", decision->result);
+    jw_put_u64(&w, "advised-for", clustering_keys_hash(&needs->layout.keys));
     if (needs->layout.forecast != NULL)
         jw_put_value(&w, "forecast", needs->layout.forecast);
     jw_put_object(&w, "chosen");

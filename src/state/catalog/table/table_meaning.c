@@ -9,9 +9,12 @@
  *     catalog does. Those writers pass a name to the column that has it now, which would move the
  *     values of older files into that column. So the catalog undoes that.
  *     A newer file would then be read into the wrong column, so the stage refuses it.
+ *
+ * Keys follow renames: otherwise a later column with the old name would become the clustering key.
  */
 #include "state/catalog/rows.h"
 #include "state/catalog/table/table.h"
+#include "table/clustering/keys.h"
 #include "table/delta/properties.h"
 #include "table/rewrite/file_census.h"
 
@@ -64,20 +67,47 @@ static bool keeps_own_mapping(const struct table_edit *edit)
            !edit->context->renews_schemas && edit->context->hive == NULL;
 }
 
-status table__follow_names(struct table_edit *edit)
+static status follow_keys(struct table_edit *edit)
 {
     struct catalog_context *context = edit->context;
     const struct schema *before = NULL, *now = NULL;
-    struct table_properties *properties;
+    struct key key = table__key(edit, PART_PROPERTIES);
+    const struct json *row = NULL;
+    struct clustering_keys keys;
+    struct str stored;
+    struct buf text;
+    if (!table__property_get(edit, CLUSTERING_PROPERTY, &stored) ||
+        clustering_mode_of(stored) != CLUSTERING_DECLARED)
+        return OK;
+    TRY(rows__get(context, &key, &row));
+    TRY(table__schema_find(edit, edit->base.current_schema_id, &before));
+    TRY(table__schema_find(edit, edit->now.current_schema_id, &now));
+    if (!str_eq(stored, json_text(row, CLUSTERING_PROPERTY)) || /* This commit has set them. */
+        !is_ok(clustering_keys_parse(stored, before, NULL, 0, context->arena, NULL, &keys)))
+        return OK;
+    bool is_renamed = false;
+    for (size_t i = 0; i < keys.count; i++) {
+        const struct schema_field *field = schema_field_by_id(now, keys.ids[i]);
+        if (field == NULL)
+            return OK;
+        is_renamed |= !str_eq(field->full_name, schema_field_by_id(before, field->id)->full_name);
+    }
+    table__buf(edit, &text);
+    clustering_keys_write(&keys, now, &text);
+    TRY(buf_finish(&text, "the clustering keys", context->diag));
+    return is_renamed ? table__property_set(edit, STR(CLUSTERING_PROPERTY), buf_view(&text)) : OK;
+}
+
+static status follow_mapping(struct table_edit *edit)
+{
+    struct catalog_context *context = edit->context;
+    const struct schema *before = NULL, *now = NULL;
     struct name_mapping mapping, former;
     const struct json *row = NULL;
     bool is_changed = false;
     struct str stored;
     struct buf text;
-    if (edit->now.current_schema_id == edit->base.current_schema_id || edit->creating)
-        return OK;
-    TRY(table__properties(edit, &properties));
-    if (!table__property_get(edit, NAME_MAPPING_PROPERTY, &stored) || !keeps_own_mapping(edit))
+    if (!table__property_get(edit, NAME_MAPPING_PROPERTY, &stored))
         return OK;
     /* No reader can use a mapping that is no JSON, and it must not make the table unchangeable. */
     status parsed = name_mapping_parse(context->arena, stored, NULL, &mapping);
@@ -99,4 +129,16 @@ status table__follow_names(struct table_edit *edit)
     name_mapping_write(&mapping, &text);
     TRY(buf_finish(&text, "the name mapping", context->diag));
     return table__property_set(edit, STR(NAME_MAPPING_PROPERTY), buf_view(&text));
+}
+
+status table__follow_names(struct table_edit *edit)
+{
+    struct table_properties *properties;
+    if (edit->now.current_schema_id == edit->base.current_schema_id || edit->creating)
+        return OK;
+    TRY(table__properties(edit, &properties));
+    if (!keeps_own_mapping(edit))
+        return OK;
+    TRY(follow_keys(edit));
+    return follow_mapping(edit);
 }
