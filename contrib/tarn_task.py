@@ -105,8 +105,8 @@ class Plan:
         """tarn makes a group for each new file that it can copy together. An engine spreads a
         large group over its machines."""
         last = self.groups[-1] if self.groups else None
-        if (last and not group.mark and last.partitions == group.partitions and last.spec_id == group.spec_id
-                and last.size + group.size <= self.batch_bytes):
+        if (last and not group.mark and last.partitions == group.partitions
+                and last.spec_id == group.spec_id and last.size + group.size <= self.batch_bytes):
             last.files.update(group.files)
             last.outputs += group.outputs
         else:

@@ -26,9 +26,8 @@ def make_cheaper(demo: Any, binary: str, namespace: str) -> None:
             # The data set is small, so its files must be small too.
             change.set_properties({"write.target-file-size-bytes": str(256 << 10)})
         rows, before = _query(table)
-        keys, = (each["layout"]["advice"]["cluster-by"]
-                 for each in restoring.tarn(binary, demo, "table", "advise", name, "--where", FILTER)
-                 if "layout" in each)
+        advice = restoring.tarn(binary, demo, "table", "advise", name, "--where", FILTER)
+        keys, = (each["layout"]["advice"]["cluster-by"] for each in advice if "layout" in each)
         restoring.tarn(binary, demo, "table", "cluster", name, "--by", keys, "--now")
         same, after = _query(table)
         step.check("the same answer", same == rows, same)

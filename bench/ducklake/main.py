@@ -96,7 +96,8 @@ def stream(where: tuple[str, str, str], seconds: float) -> Times:
         connection.execute(f"INSERT INTO lake.ns.t SELECT i, 0, '' FROM range({ROWS}) r(i)")
     with concurrent.futures.ProcessPoolExecutor(2, multiprocessing.get_context("spawn")) as pool:
         start = time.time() + 4
-        writer, reader = (pool.submit(each, where, start, seconds) for each in (insert, look_up))
+        writer = pool.submit(insert, where, start, seconds)
+        reader = pool.submit(look_up, where, start, seconds)
         return Times(reader.result(), *writer.result())
 
 
@@ -145,7 +146,8 @@ def main() -> None:
             LINES.median(side, name, [getattr(each, name) * 1000 for each in rounds], "ms")
     LINES.median("goals", "lookup_ratio", [theirs.lookup / ours.lookup for ours, theirs in found])
     LINES.median("goals", "insert_ratio", [theirs.insert / ours.insert for ours, theirs in found])
-    LINES.median("goals", "insert_client_share", [ours.insert_cpu / ours.insert for ours, _ in found])
+    LINES.median("goals", "insert_client_share",
+                 [ours.insert_cpu / ours.insert for ours, _ in found])
     LINES.value("goals", "failed_inserts", sum(ours.failed_inserts for ours, _ in found), "inserts")
 
 

@@ -3,7 +3,7 @@
 
 import decimal
 import itertools
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -11,7 +11,7 @@ import pyarrow as pa
 from workloads import Query
 
 ROWS, BITS = 32768, 10
-Numbers = npt.NDArray[np.int64]
+Numbers: TypeAlias = npt.NDArray[np.int64]
 Keys = tuple[bool, tuple[str, ...]]  # whether they make a curve, and the columns
 
 

@@ -25,7 +25,8 @@ class Grown:
 
 
 def cpu_s(*processes: int) -> float:
-    stats = (pathlib.Path(f"/proc/{each}/stat").read_text().rpartition(")")[2] for each in processes)
+    stats = (pathlib.Path(f"/proc/{each}/stat").read_text().rpartition(")")[2]
+             for each in processes)
     return sum(int(ticks) for each in stats for ticks in each.split()[11:15]) / os.sysconf(
         "SC_CLK_TCK")
 

@@ -85,7 +85,8 @@ def lookup(options: argparse.Namespace) -> None:
                     f"SELECT * FROM lake.ns.lineitem WHERE l_partkey = {part}").fetchall()
         return int(lake.store.sent_bytes - before)
     with CloudLake() as lake:
-        rows, keys = workloads.lineitem(0.125 if options.quick else 1), lake.store.iceberg_properties()
+        rows = workloads.lineitem(0.125 if options.quick else 1)
+        keys = lake.store.iceberg_properties()
         lake.catalog.create_table("ns.lineitem", rows.schema).append(rows)
         before = fetched()
         for name, words in (("advice", ("advise", "--where", "l_partkey = 1")),

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 import pyarrow as pa
@@ -16,7 +16,7 @@ import pyarrow.parquet as pq
 
 # The lowest and the highest value of each column. None leaves that side open.
 Query = dict[str, tuple[Any, Any]]
-Dice = np.random.Generator
+Dice: TypeAlias = np.random.Generator
 MODES = ["REG AIR", "AIR", "RAIL", "SHIP", "TRUCK", "MAIL", "FOB"]
 # Of TPC-H's 25 nations: the region, and the place in the alphabet.
 REGIONS = np.array([0, 1, 1, 1, 4, 0, 3, 3, 2, 2, 4, 4, 2, 4, 0, 0, 0, 1, 2, 3, 4, 2, 3, 3, 1])

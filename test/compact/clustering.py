@@ -207,7 +207,8 @@ def case_stream_without_sizes(lake, _options):
     def has_merged():
         engine.execute("INSERT INTO lake.ns.t FROM range(100)")
         inserts.append(100)
-        return any(each.summary.operation.value == "replace" for each in lake.table("t").snapshots())
+        return any(each.summary.operation.value == "replace"
+                   for each in lake.table("t").snapshots())
     lake.world.worker()
     inserts = []
     with lake.duckdb() as engine:

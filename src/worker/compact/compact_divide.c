@@ -277,14 +277,6 @@ static void forget_findings(struct compact_report *report)
     report->planned_groups = 0;
 }
 
-uint64_t compact_plan_bytes(const struct compact_plan *plan)
-{
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < plan->group_count; i++)
-        bytes += plan->groups[i].size_bytes;
-    return bytes;
-}
-
 status compact_divide_plan(struct compact_job *job, const struct compact_plan *plan,
                            struct diag *diag, struct compact_pieces *out)
 {

@@ -206,7 +206,6 @@ status compact_divide_table(struct compact_job *job, const struct scan_partition
 status compact_divide_plan(struct compact_job *job, const struct compact_plan *plan,
                            struct diag *diag, struct compact_pieces *out);
 
-uint64_t compact_plan_bytes(const struct compact_plan *plan);
 /* For work that stays with tarn's workers: says why, if it has the size for an engine. */
 void compact_tell_if_kept(const struct compact_job *job, uint64_t bytes);
 

@@ -395,3 +395,11 @@ const char *compact_left_name(enum compact_left left)
     ASSERT((size_t)left < COUNTOF(names));
     return names[left];
 }
+
+uint64_t compact_plan_bytes(const struct compact_plan *plan)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < plan->group_count; i++)
+        bytes += plan->groups[i].size_bytes;
+    return bytes;
+}

@@ -103,6 +103,7 @@ struct compact_plan {
     size_t group_count;
     uint64_t left[COMPACT_LEFT_COUNT]; /* files */
 };
+uint64_t compact_plan_bytes(const struct compact_plan *plan);
 /* Groups lie in the arena; `files` is put into another order. NOMEM. */
 status compact_plan_make(const struct compact_rules *rules, struct compact_file *files,
                          size_t file_count, struct arena *arena, struct diag *diag,
