@@ -29,6 +29,7 @@ import s3_model
 from s3_model import KEY, REGION, SECRET, Answer, Refusal, Request
 
 LATENCY_S = 0.03
+TURNS_TO_READ = 5  # of the event loop, until it has accepted a connection and read its request
 QUIET_S = 0.005  # between two looks at whether a round is complete
 ROUND_S_MAX = 2.0  # ends a round beside a process that never sleeps
 
@@ -297,13 +298,19 @@ class CloudStore:
         else:
             self._answer(connection, request)
 
+    def _look_after(self, turns: int, seen: int, began_s: float, was_idle: bool) -> None:
+        if turns > 0:
+            self._loop.call_soon(self._look_after, turns - 1, seen, began_s, was_idle)
+        else:
+            self._look(seen, began_s, was_idle)
+
     def _look(self, seen: int, began_s: float, was_idle: bool = False) -> None:
         """A thread may wake another that was looked at already, so a round ends after two idle
         looks. Between them, the loop reads what has been sent meanwhile."""
         is_idle = seen == len(self._held) and not is_working(os.getpid(), threading.get_native_id())
         if not (is_idle and was_idle) and time.monotonic() < began_s + ROUND_S_MAX:
-            self._loop.call_later(0.001 if is_idle else QUIET_S, self._look, len(self._held),
-                                  began_s, is_idle)
+            self._loop.call_later(0.001 if is_idle else QUIET_S, self._look_after, TURNS_TO_READ,
+                                  len(self._held), began_s, is_idle)
             return
         held, self._held = self._held, []
         with self._lock:
