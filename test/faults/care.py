@@ -100,9 +100,11 @@ def small_files(world):
         harness.expect(rows_of(world, name) == before, f"{name}: other rows after the compaction")
         print(f"      {name}: {len(seen)} requests for 20 files into 4")
     # Each data file and each file of deletes is asked for once, and what was written is not read.
+    # The catalog's check of the commit asks for the size of each new file.
     files = done["rewritten-data-files"] + done["delete-files"]
-    harness.expect(count(seen, "GET", "/data/") == files and count(seen, "HEAD", "") == 0,
+    harness.expect(count(seen, "GET", "/data/") == files,
                    f"{files} files: {collections.Counter(seen).most_common(9)}")
+    harness.expect(count(seen, "HEAD", "") == done["added-data-files"], seen)
 
 
 def sums_of(world, name):
