@@ -133,7 +133,7 @@ def case_inside_one_file(lake, _options):
 
 
 def case_other_keys(lake, _options):
-    """New keys cost one rewrite, also if the sorted files turn out smaller than the target."""
+    """New keys cost one rewrite."""
     lake.world.worker()
     table, _ = filled(lake, "t", 7)
     lake.set("t", {"write.target-file-size-bytes": str(

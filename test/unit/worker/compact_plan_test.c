@@ -340,6 +340,18 @@ static void a_partition_has_its_value_or_fails(void **state)
     }
 }
 
+/* A sort may give as many files again, so it would never end. */
+static void sorted_files_of_a_fair_size_stay(void **state)
+{
+    struct world *world = begin("{}");
+    (void)state;
+    add(world, "a", 1, 300);
+    assert_true(compact_is_candidate(&world->rules, world->files));
+    world->files->spread = 1;
+    assert_false(compact_is_candidate(&world->rules, world->files));
+    end(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -348,6 +360,7 @@ int main(void)
         cmocka_unit_test(a_budget_takes_the_most_useful_first),
         cmocka_unit_test(deletes_make_candidates),
         cmocka_unit_test(what_would_come_out_the_same_stays),
+        cmocka_unit_test(sorted_files_of_a_fair_size_stay),
         cmocka_unit_test(limits_and_order_are_kept),
         cmocka_unit_test(old_specs_stay_apart),
         cmocka_unit_test(another_spec_takes_all),
