@@ -46,7 +46,7 @@ def scope_of(scope):
 
 class History:
     """A step returns False if the state does not allow it."""
-    weights, slow_steps = WEIGHTS, ("kill_leader", "disaster")
+    weights, slow_steps = WEIGHTS, ("cluster", "kill_leader", "disaster")
 
     def __init__(self, seed):
         self.lake, self.random, self.numbers = fresh(), random.Random(seed), itertools.count(1)

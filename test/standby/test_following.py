@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A standby equals its source, takes no other change, and says what it lacks."""
 
+import random
 import time
 
 import files
@@ -103,6 +104,34 @@ def test_a_restore_statistics_and_protection_arrive():
     assert standby.ids("a") == standby.ids("b") == [1]
     source.admin.rest("DELETE", "namespaces/ns/tables/a?force=true")
     standby.must_equal(source)
+
+
+def test_a_clustered_table_stays_sorted_through_a_move_and_a_restore():
+    def cluster(*words):
+        return source.json("table", "cluster", "ns.a", "--now", *words)["rewritten-data-files"]
+
+    def met(lake):
+        return len(lake.table("a").scan(f"id = {sorted(ids)[5000]}").plan_files())
+    source, standby = fresh()
+    dice = random.Random(1)
+    ids = [dice.getrandbits(62) for _ in range(48000)]
+    table = source.create("a", {"maintenance.enabled": "false"})
+    for first in range(4):
+        table.append(rows(*ids[first::4]))
+    size = int(table.current_snapshot().summary["added-files-size"])
+    source.set("a", {"write.target-file-size-bytes": str(size)})
+    source.manage("POST", "points", {"name": "unsorted"})
+    standby.follow(source)
+    assert cluster("--by", "id") == 4
+    source.manage("POST", "points", {"name": "sorted"})
+    source.manage("POST", "restore", {"to": "unsorted"})
+    assert met(source) == 4 and cluster() == 0, "the restore has undone the keys too"
+    source.manage("POST", "restore", {"to": "sorted"})
+    source.admin.tarn("table", "move", "ns.a", "--location", f"{source.root}/moved")
+    assert met(source) == 1 and cluster() == 0
+    standby.must_equal(source)
+    assert met(standby) == 1 and standby.ids("a") == sorted(ids)
+    assert standby.json("table", "cluster", "ns.a")["cluster-by"] == "id"
 
 
 def test_nothing_else_changes_a_standby():
