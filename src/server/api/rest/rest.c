@@ -208,8 +208,8 @@ static status check_read(struct api_call *call, struct access_context *access)
     return access_check_request(access, &call->request, call->task_fence.task != 0, &call->access);
 }
 
-/* Whoever cannot read the table has no say in its layout. A scan that cannot be counted is no
- * reason to refuse its report or plan. */
+/* The node counts a scan only if its user may read the table, so that no other user can steer the
+ * keys. It answers the report or plan even if it cannot count the scan. */
 static void count_scan(const struct api_call *call, struct catalog_context context,
                        struct usage_resource table)
 {

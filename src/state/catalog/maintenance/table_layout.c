@@ -368,7 +368,7 @@ status table_layout_advised(struct catalog_context *context, const struct json *
                                 .result = result,
                                 .now_ms = (uint64_t)catalog_now_ms(context),
                                 .is_asked = is_asked};
-    /* Whoever turns "auto" off and on again wants a new choice. */
+    /* Without "auto", the leader forgets its choice, so that "auto" later begins afresh. */
     if (layout->mode == CLUSTERING_AUTO) {
         decision.chosen = layout->keys;
         decision.chosen_ms = json_u64_or(layout->row, "chosen-ms", 0);

@@ -5,8 +5,8 @@
  *   day version first_ms filtered keys loads commits conflicts count
  *   and for each reader: id count, and for each shape: its terms, scans weight measured planned
  *
- * Readers are apart: whoever may read a table can send any number of reports. Each reader has its
- *     own shapes, so none can push out those of another, or outweigh them.
+ * Readers are apart: a user who may read a table can send any number of reports. Each reader has
+ *     its own shapes, so none can push out those of another, or outweigh them.
  */
 #include "state/catalog/maintenance/workload.h"
 
