@@ -86,7 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     expect_refusal(delta_format.import(&store.base, NULL, &arena, &diag, &imported), &diag);
     diag_reset(&diag);
-    expect_refusal(delta_tidy(&store.base, &arena, &diag, &tidied), &diag);
+    expect_refusal(delta_tidy(&store.base, 0, &arena, &diag, &tidied), &diag);
     arena_deinit(&arena);
     memory_store_deinit(&store);
     return 0;

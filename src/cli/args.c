@@ -169,6 +169,8 @@ static status take_command(struct args *args, struct diag *diag)
     size_t own = command == NULL || command->sub[0] == 0 ? 1 : 2;
     if (command == NULL && (sub == NULL || strchr(sub, '.') != NULL)) /* a table's name has a dot */
         command = command_named(verb, "report");
+    if (command == NULL && (sub != NULL || args->flag_count > 0))
+        command = command_named(verb, "rows");
     if (command == NULL && has_verb && sub == NULL) {
         (void)FAIL(diag, USAGE, "`tarn %s` needs a command", verb);
         return FAIL(diag, USAGE, "see `tarn help %s`", verb);

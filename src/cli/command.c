@@ -268,7 +268,13 @@ static const struct {
     {"table",
      "register",
      {"property", 'p', "KEY=VALUE",
-      "hudi-timeline.base-files-only=true shows a Hudi table without its log files"}}};
+      "hudi-timeline.base-files-only=true shows a Hudi table without its log files"}},
+    {"erase",
+     "",
+     {"where", 0, "FILTER|@FILE", "the rows to erase, such as \"customer_id = 4711\""}},
+    {"erase", "", {"namespace", 0, "NAMESPACE", "all its tables that have the filter's columns"}},
+    {"erase", "", {"now", 0, "", "give up the history that has the rows, and wait for the proof"}},
+    {"erase", "", {"force", 0, "", "erase despite a warning about the filter"}}};
 
 /* `tarn serve` takes the locations of its warehouses; all other commands only name one. */
 const struct flag *flag_as_shown(const struct cli_command *command, const struct flag *flag)

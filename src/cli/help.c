@@ -151,7 +151,11 @@ static int help_noun(struct cli *cli, const char *noun)
             print_command_line(cli->out, &table[i]);
     }
     fprintf(cli->out, "\n`tarn help %s COMMAND` shows the flags of a command.\n", noun);
-    return CLI_OK;
+    const struct cli_command *usual = command_named(noun, "rows");
+    if (usual == NULL)
+        return CLI_OK;
+    fputc('\n', cli->out);
+    return help_command(cli, usual);
 }
 
 int help_words(struct cli *cli, const char *const *words, size_t count)

@@ -7,6 +7,7 @@
 
 #include "base/redact.h"
 #include "base/suggest.h"
+#include "base/words.h"
 #include "cli/args.h"
 
 #include <poll.h>
@@ -370,4 +371,12 @@ int print_done(struct cli *cli, const char *action, const char *object)
     print_safe(cli->out, str_from(object));
     fputc('\n', cli->out);
     return CLI_OK;
+}
+
+struct str print_time(struct cli *cli, const struct json *object, const char *key)
+{
+    int64_t ms = 0;
+    return json_as_i64(json_get(object, key), &ms)
+               ? arena_printf(cli->arena, "%s UTC", words_of_time(ms).text)
+               : STR("");
 }

@@ -50,6 +50,8 @@ void print_table_row(struct print_table *table, const struct str *cells);
 int print_table_end(struct print_table *table);
 
 /* Prints finished JSON, indented by two, and a newline. */
+/* A member with unix milliseconds as "2027-01-31 09:00:00 UTC"; empty if there is none. */
+struct str print_time(struct cli *cli, const struct json *object, const char *key);
 void print_json(struct cli *cli, struct str json);
 void print_json_value(struct cli *cli, const struct json *value);
 /* True when the user confirms by typing `name`, or --yes is given. Otherwise prints how to

@@ -92,6 +92,7 @@ static const char *catalog_text(enum key_kind kind)
     case KEY_DELTA_UUID: return "tables with a Delta log, by uuid";
     case KEY_DELTA_FOLLOWED: return "tables that follow a Delta log";
     case KEY_METER: return "meters";
+    case KEY_READER: return "readers";
     case KEY_METER_DAY: return "daily sums of meters";
     case KEY_SHARERS: return "tables that share files";
     case KEY_PARTITION_FOLDER: return "folders of Hive partitions";
@@ -182,6 +183,8 @@ const char *row_kind(struct str key, char out[ROW_KIND_SIZE])
     out[0] = key.data[0];
     if (out[0] == 'M' || out[0] == 'W')
         return out[0] == 'M' ? "cluster facts" : "warehouses";
+    if (out[0] == KEY_ERASURE)
+        return "erasures";
     if (out[0] == KEY_OWNER || out[0] == KEY_BORROWED)
         return out[0] == KEY_OWNER ? "owners of warehouses" : "borrowed folders";
     size_t at = out[0] == 'C' ? KEY_IN_SIZE - 1 : 1;

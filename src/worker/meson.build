@@ -1,4 +1,7 @@
 worker_lib = static_library('worker',
+  'erase/erase.c', 'erase/erase_branch.c', 'erase/erase_files.c', 'erase/erase_filter.c',
+  'erase/erase_changes.c', 'erase/erase_folders.c',
+  'erase/erase_keys.c', 'erase/erase_survey.c',
   'append_rows.c', 'gpu_advice.c', 'sample_rows.c', 'snapshot_commit.c', 'snapshot_diff.c',
   'suspicion.c', 'task.c',
   'compact/compact.c', 'compact/compact_carry.c',

@@ -204,6 +204,7 @@ status remote_sample_rows(struct env *env, struct remote *remote, const struct s
                               .files_max = FILES_MAX,
                               .fetchers = REQUESTS,
                               .lock = PTHREAD_MUTEX_INITIALIZER};
+    job.table.is_preview = true;
     json_writer_init(&w, out);
     jw_object(&w);
     status result = show_files(&job, sample, diag, &w);

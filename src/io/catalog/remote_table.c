@@ -291,8 +291,10 @@ static status get_table(struct remote *remote, struct arena *arena, struct diag 
     const char *query = table->loads_all             ? "?x-delta-log=true&" SNAPSHOT_FACTS_QUERY
                         : table->snapshot_id == NULL ? "?snapshots=refs&" SNAPSHOT_FACTS_QUERY
                                                      : "?" SNAPSHOT_FACTS_QUERY;
-    TRY(get_with_keys(remote, arena_printf(arena, "%.*s%s", STR_ARG(path), query), arena, diag,
-                      out));
+    TRY(get_with_keys(remote,
+                      arena_printf(arena, "%.*s%s%s", STR_ARG(path), query,
+                                   table->is_preview ? "&x-preview=true" : ""),
+                      arena, diag, out));
     return out->http == 200 ? OK : remote_refused(out, "GET", path, diag);
 }
 

@@ -16,6 +16,7 @@ struct remote_table {
     struct str branch;          /* empty: main. Commits go to this branch. */
     const int64_t *snapshot_id; /* NULL: none. Only for reading, with that snapshot's schema. */
     bool loads_all;             /* `metadata` gets all snapshots, and `answer` the Delta log. */
+    bool is_preview;            /* The catalog counts the load as a preview of rows. */
     const struct json *answer;  /* the catalog's LoadTableResult */
     struct str metadata_location;
     const struct table *metadata; /* without snapshots that no ref needs */

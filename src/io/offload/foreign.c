@@ -217,7 +217,8 @@ static status remove_by_leader(struct foreign_store *store, const struct str *lo
 static status tidy(struct job *job)
 {
     job->store->remove = remove_by_leader;
-    return delta_tidy(job->store, job->work->arena, job->work->diag, &job->result.tidied);
+    return delta_tidy(job->store, job->plan.erased_versions, job->work->arena, job->work->diag,
+                      &job->result.tidied);
 }
 
 status offload_write_checkpoint(struct offload_work *work)

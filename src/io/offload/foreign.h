@@ -20,6 +20,7 @@ struct foreign_plan {
     bool is_dry_run;              /* the same */
     bool adopts;                  /* after following */
     struct delta_request request; /* to switch; without `table` */
+    int64_t erased_versions;      /* to tidy */
     struct str part;              /* the file of an import's part */
 };
 void foreign_code_plan(struct codec *codec, struct foreign_plan *plan);

@@ -81,6 +81,7 @@ void foreign_code_plan(struct codec *codec, struct foreign_plan *plan)
     CODEC_NUMBER(codec, plan->is_dry_run);
     code_request(codec, &plan->request);
     codec_text(codec, &plan->part);
+    CODEC_NUMBER(codec, plan->erased_versions);
 }
 
 void foreign_code_result(struct codec *codec, struct foreign_result *result)

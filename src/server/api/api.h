@@ -39,6 +39,7 @@ struct api {
     struct event_waits *waits;       /* readers of the change feed */
     struct vend *vend;               /* credentials for clients, cached */
     struct maintenance *maintenance; /* gets a note of each commit; may be NULL */
+    struct reads *reads;             /* for the readers of tables */
     struct loads *loads;             /* for the meters */
     struct offload *offload;         /* work on files that may be large */
     struct rebases *rebases;         /* appends that lost a race */

@@ -22,10 +22,12 @@
 #include "server/api/rest/vend.h"
 #include "server/api/server_internal.h"
 #include "server/api/unity/stagings.h"
+#include "server/background/erasure_keeper.h"
 #include "server/background/foreign/watch.h"
 #include "server/background/history_keeper.h"
 #include "server/background/maintenance.h"
 #include "server/background/meter/meter.h"
+#include "server/background/meter/reads.h"
 #include "server/background/removal/drop_queue.h"
 #include "server/background/removal/gate.h"
 #include "server/background/removal/hive_leftovers.h"
@@ -304,7 +306,8 @@ static status on_forwarded(void *context, struct node *node, uint64_t from, uint
     struct server *server = context;
     status result = {STATUS_NOT_LEADER};
     if (sharing_answer(server->board, node, from, id, bytes) ||
-        loads_hear(server->loads, node, from, id, bytes))
+        loads_hear(server->loads, node, from, id, bytes) ||
+        reads_hear(server->reads, node, from, id, bytes))
         return OK;
     pthread_mutex_lock(&server->forwarding_lock);
     if (server->forwarding != NULL)
@@ -444,6 +447,14 @@ static status open_background(struct server *server, struct diag *diag)
                             server->metrics, diag, &server->webhook_sender));
     TRY(history_keeper_open(server->env, server->node, &server->catalog, server->log, diag,
                             &server->history_keeper));
+    TRY(erasure_keeper_open(
+        &(struct erasure_keeper_config){server->env, server->node, &server->catalog,
+                                        &server->api.checking.audit, server->log},
+        diag, &server->erasure_keeper));
+    TRY(reads_start(server->reads,
+                    &(struct reads_config){server->env, server->node, &server->catalog,
+                                           &server->api.checking.audit, server->log},
+                    diag));
     TRY(foreign_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
                            &server->foreign_watch));
     TRY(meter_open(&(struct meter_config){server->env, server->node, server->api.offload,
@@ -460,6 +471,7 @@ static status fill_api(struct server *server, struct diag *diag)
 {
     server->api.board = server->board;
     server->api.loads = server->loads;
+    server->api.reads = server->reads;
     server->api.keys = &server->keys;
     server->api.maintenance = server->maintenance;
     server->api.node = server->node;
@@ -526,6 +538,7 @@ static status open_parts(struct server *server, struct diag *diag)
                                  .undrop_ms = config->undrop_ms};
     TRY(open_metrics(server, diag));
     TRY(loads_create(diag, &server->loads));
+    TRY(reads_create(diag, &server->reads));
     TRY(tracer_open(&(struct tracer_identity){"tarn", config->node_name}, server->log,
                     server->metrics, diag, &server->tracer));
     options.tracer = server->tracer;
@@ -752,6 +765,8 @@ void server_close(struct server *server)
     foreign_watch_close(server->foreign_watch);
     scheduler_close(server->scheduler);
     hive_leftovers_close(server->api.hive_leftovers);
+    reads_stop(server->reads);
+    erasure_keeper_close(server->erasure_keeper);
     history_keeper_close(server->history_keeper);
     webhook_sender_close(server->webhook_sender);
     drop_queue_close(server->drop_queue);
@@ -777,6 +792,7 @@ void server_close(struct server *server)
     tracer_close(server->tracer);
     metrics_destroy(server->metrics);
     loads_destroy(server->loads);
+    reads_destroy(server->reads);
     sharing_deinit(&server->sharing);
     board_close(server->board);
     seal_keys_forget(&server->keys);

@@ -27,10 +27,12 @@ struct server {
     struct publisher *publisher;
     struct webhook_sender *webhook_sender;
     struct history_keeper *history_keeper;
+    struct erasure_keeper *erasure_keeper;
     struct drop_queue *drop_queue;
     struct scheduler *scheduler;
     struct maintenance *maintenance;
     struct loads *loads;
+    struct reads *reads;
     struct meter *meter;
     struct foreign_watch *foreign_watch;
     struct pool *pool;

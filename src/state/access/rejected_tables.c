@@ -355,3 +355,23 @@ status rejected_tables_restrict(const struct rejected_tables *self,
         TRY(restrict_one(self, &BUF_ITEMS(links, struct link)[i]));
     return OK;
 }
+
+status rejected_tables_of(const struct rejected_tables *self, const struct catalog_ident *tables,
+                          size_t count, struct buf *out, struct buf *out_sources)
+{
+    struct buf links;
+    TRY(stored_links(self, &links));
+    TRY(add_links_of_pipelines(self, self->now, &links));
+    for (size_t i = 0; i < BUF_COUNT(links, struct link); i++) {
+        const struct link *link = &BUF_ITEMS(links, struct link)[i];
+        size_t at = 0;
+        while (at < count && !has_source(link, &tables[at]))
+            at++;
+        if (at == count)
+            continue;
+        buf_append(out, &link->rejected, sizeof(link->rejected));
+        buf_append(out_sources, &at, sizeof(at));
+    }
+    TRY(buf_finish(out, "the rejected tables", self->now->catalog.diag));
+    return buf_finish(out_sources, "the rejected tables", self->now->catalog.diag);
+}

@@ -42,6 +42,11 @@ status rejected_tables_park_copy(const struct rejected_tables *self,
 status rejected_tables_park_row(const struct rejected_tables *self, const struct json *row,
                                 uint64_t id);
 
+/* Appends a struct catalog_ident for each rejected table that has messages of one of these tables,
+ * and a size_t with that table's index to `out_sources`. Only `now` and `warehouse` are used. */
+status rejected_tables_of(const struct rejected_tables *self, const struct catalog_ident *tables,
+                          size_t count, struct buf *out, struct buf *out_sources);
+
 /* Passes the restrictions of the tables in `restricted` on. With `only`, it looks at no other
  * pipeline. */
 status rejected_tables_restrict(const struct rejected_tables *self,

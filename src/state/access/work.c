@@ -43,7 +43,8 @@ uint32_t access_work_needs(struct str kind, const struct json *input)
     (void)property_as_u64(json_get(input, "grace-ms"), &grace_ms);
     if (str_is(kind, "remove-orphans") && is_real && grace_ms < RETENTION_GRACE_MS)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_OWN;
-    if (is_real && property_flag(input, RETENTION_BELOW_WINDOW, false))
+    if ((is_real && property_flag(input, RETENTION_BELOW_WINDOW, false)) ||
+        json_get(input, "erasure") != NULL || json_get(input, "erased-versions") != NULL)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_WRITE | PRIVILEGE_OWN;
     if (right == JOBS_RIGHT_COPY || right == JOBS_RIGHT_MOVE)
         return PRIVILEGE_MAINTAIN | PRIVILEGE_READ |

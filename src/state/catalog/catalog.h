@@ -72,6 +72,7 @@ struct catalog_request {
     bool below_window;           /* below-window=true: the history window keeps nothing of it */
     bool with_hive;              /* x-hive=true: the caller knows Hive tables (hive/rest.c) */
     bool with_delta_log;         /* x-delta-log=true: see catalog_delta_describe */
+    bool is_preview;             /* x-preview=true: the client shows rows to its user */
     bool with_facts;             /* x-facts=true: see snapshot_facts.h */
     struct str staged_location;  /* of a table that does not exist yet; the catalog ignores it */
     struct str if_none_match;    /* header value, empty when absent */
@@ -146,7 +147,11 @@ struct catalog_context {
     bool renews_schemas;
     /* An owner has confirmed that the history window keeps nothing of what this change removes. */
     bool is_below_window;
-    bool is_for_standby; /* The change is a standby's own, so a read-only warehouse takes it. */
+    /* An erasure makes the change. It may build on a snapshot that has erased rows, and a copy
+     * stays a copy. */
+    bool is_erasing;
+    bool is_below_points; /* It may remove snapshots that points or Delta's retention keep. */
+    bool is_for_standby;  /* The change is a standby's own, so a read-only warehouse takes it. */
 };
 
 /* The table property with the name of the lock that its writers must hold. */

@@ -106,6 +106,8 @@ static status note_task(const struct command *command, struct command_context *c
     for (int kind = 0; kind < MAINTENANCE_KINDS; kind++)
         if (str_is(task.work.kind, maintenance_kind_name((enum maintenance_kind)kind)))
             context->catalog.is_maintenance = true;
+    context->catalog.is_erasing = str_is(task.work.kind, jobs_kind_name(JOBS_KIND_ERASE));
+    context->catalog.is_maintenance |= context->catalog.is_erasing;
     context->catalog.task_owns_deletes =
         context->pipeline != NULL || str_is(task.work.kind, jobs_kind_name(JOBS_KIND_REPAIR));
     return OK;

@@ -17,6 +17,7 @@
 #include "state/access/restrictions.h"
 #include "state/access/work.h"
 #include "state/catalog/copy/copy.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/history/history.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/owner.h"
@@ -24,6 +25,7 @@
 #include "state/catalog/table/added_names.h"
 #include "state/command/owned.h"
 #include "state/jobs/kinds.h"
+#include "state/usage/readers.h"
 
 /* Waiting commits give up after ten seconds. */
 enum { HOLD_MS = 8000 };
@@ -293,8 +295,14 @@ static status commit(struct copying *self, const struct copy_request *request)
         TRY(drop_source(self));
     }
     TRY(catalog_copy_commit(catalog, &self->to.warehouse, &self->to.ident, &copy, &response));
-    if (self->is_move)
+    TRY(erasure_follow_copy(
+        catalog, (struct erasure_place){self->from.warehouse.id, self->source.id},
+        (struct erasure_place){response.warehouse, response.object_id}, &self->to.ident));
+    if (self->is_move) {
         TRY(carry_names(self));
+        TRY(readers_move(catalog, &(struct reader){self->from.warehouse.id, self->source.id},
+                         &(struct reader){response.warehouse, response.object_id}));
+    }
     TRY(give_grants(self, &source, &restrictions, json_text(request->commit, "base").size == 0));
     self->command->commits = response.commits;
     self->command->commit_count = response.commit_count;

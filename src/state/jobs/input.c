@@ -14,7 +14,7 @@
 
 enum { SHOWN_MAX = 100, REAL_BYTES_MAX = 32 };
 
-_Static_assert(JOBS_KINDS <= 32, "a set of kinds is one word");
+_Static_assert(JOBS_KINDS <= 64, "a set of kinds is one word");
 
 /* --- types --- */
 
@@ -109,19 +109,15 @@ static bool is_filter(const struct json *value)
 /* --- fields --- */
 
 struct input_field {
-    uint32_t kinds;
+    uint64_t kinds;
     const char *name;
     bool (*is_valid)(const struct json *value); /* NULL: the field is refused */
     const char *words;                          /* what it must be, or why it is refused */
 };
-#define OF(id) (UINT32_C(1) << JOBS_KIND_##id)
-#define OF_ALL UINT32_MAX
-_Static_assert(JOBS_KINDS < 32, "each kind needs a bit");
-enum {
-    OF_OFFLOADED = 0
-#define OFFLOAD_KIND(id, ...) | OF(id)
-#include "state/jobs/kinds.def"
-};
+#define OF(id) (UINT64_C(1) << JOBS_KIND_##id)
+#define OF_ALL UINT64_MAX
+/* The offloaded kinds are the last rows of kinds.def, and the import is the first of them. */
+#define OF_OFFLOADED (OF_ALL << JOBS_KIND_IMPORT)
 #define ENGINE_OF_AN_EXPIRY                                                                        \
     "The files of an expiry are found after its task has ended. Name their queue in a policy of "  \
     "the type snapshot-expiry"

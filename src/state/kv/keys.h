@@ -11,11 +11,17 @@
  *
  *   M <text>                              facts of the cluster: "cluster-id", "next-warehouse-id",
  *                                         "gone-warehouse/<id>" until its rows are deleted,
- *                                         "version" (cluster_version.h), "prices" (state/usage/)
+ *                                         "version" (cluster_version.h), "prices" and
+ *                                         "readers-since" (state/usage/)
  *   W <name>                              warehouse: JSON {id, name, location, publish, properties}
  *   O <location>                          whether the cluster owns a warehouse (removal/owner.c)
  *   O                                     the cluster is a copy, and has taken nothing over yet
  *   B <folder text> <wh:u32> <id:u64>     the table has files in this folder (removal/borrowing.c)
+ *   X e <erasure:u64>                     an erasure, with its sealed filter (catalog/erasure/)
+ *   X t <erasure:u64> <wh:u32> <id:u64>   one of its tables
+ *   X d <next_ms:u64> <erasure:u64> <wh:u32> <id:u64>   open tables, by when to look at them
+ *   X o <wh:u32> <id:u64> <erasure:u64>   the same, by the table
+ *   X s <wh:u32> <erasure:u64> <uuid>     when a standby must purge its copy of a dropped table
  *   C <wh:u32> w <id:u64> <folder>        the same, by the table
  *   C <wh:u32> Z <id:u64>                 an imported table, which its old catalog may still use
  *   C <wh:u32> R <path>                   a file or folder that is kept (removal/restored.c)
@@ -69,6 +75,7 @@
  *   C <wh:u32> U <pipeline:u64> <number:u64>   what undoes one of its last commits
  *   C <wh:u32> M <resource:u64>           its meter (state/usage/); warehouse 0 is the cluster
  *   C <wh:u32> G <resource:u64> <day:u32>   its sums of one day
+ *   C <wh:u32> 2 <id:u64> <user>          a reader of the table (state/usage/readers.h)
  *   C <wh:u32> B <one:u64> <other:u64>    tables and folders that share files (sharers.h)
  *   C <wh:u32> i <uuid:16>                idempotency record
  *   C <wh:u32> e <expiry_ms:u64> <uuid:16>  idempotency records by expiry
@@ -162,7 +169,14 @@ struct key {
 };
 
 /* Kinds of rows that belong to no warehouse. */
-enum key_top_kind { KEY_OWNER = 'O', KEY_BORROWED = 'B' };
+enum key_top_kind { KEY_OWNER = 'O', KEY_BORROWED = 'B', KEY_ERASURE = 'X' };
+enum key_erasure_kind {
+    KEY_ERASURE_RECORD = 'e',
+    KEY_ERASURE_ITEM = 't',
+    KEY_ERASURE_DUE = 'd',
+    KEY_ERASURE_OPEN = 'o',
+    KEY_ERASURE_TOLD = 's'
+};
 
 enum key_kind {
     KEY_COUNTER = 'z',
@@ -203,6 +217,7 @@ enum key_kind {
     KEY_AUTHOR = 'o',
     KEY_DELTA_UUID = 'u',
     KEY_DELTA_FOLLOWED = 'F',
+    KEY_READER = '2',
     KEY_METER = 'M',
     KEY_METER_DAY = 'G',
     KEY_SHARERS = 'B',
@@ -277,7 +292,7 @@ int32_t key_read_i32(struct str key, size_t at);
 int64_t key_read_i64(struct str key, size_t at);
 
 struct key key_cluster(struct str fact);                     /* M */
-struct key key_top(enum key_top_kind kind);                  /* O, B: prefix of a kind */
+struct key key_top(enum key_top_kind kind);                  /* O, B, X: prefix of a kind */
 struct key key_warehouse(struct str name);                   /* W */
 struct key key_in(uint32_t warehouse, enum key_kind kind);   /* C wh kind: prefix of a kind */
 struct key key_counter(uint32_t warehouse, struct str name); /* C wh z */

@@ -11,6 +11,7 @@
  *     has a doubt, so a take-over after the last round means that.
  * A5  A restored or copied standby does nothing, because its folders may be production's by now.
  */
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"
 #include "state/standby/standby_bugs.h"
@@ -176,6 +177,7 @@ static status complete(struct standby_context *context, struct standby_row *row,
         TRY(standby_set_role(context->catalog, &context->warehouse, ROLE_STANDBY));
     }
     TRY(standby__follow_points(context, row, json_get(head, "points")));
+    TRY(erasure_follow_dropped(context->catalog, context->warehouse.id, json_get(head, "erased")));
     /* The listing was made after the fence, so the source has nothing more. */
     bool is_final = STANDBY_BUG == 241 || (str_eq(fenced_for, context->identity) && !ends_early);
     return is_final && row->state == STANDBY_PROMOTING ? standby__take_over(context, row) : OK;

@@ -6,6 +6,7 @@
  * policies and the definitions of pipelines have no history, so they are today's in either case.
  */
 #include "state/access/standby_grants.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/removal/owner.h"
 #include "state/kv/cluster_version.h"
@@ -341,7 +342,7 @@ status standby_list(struct standby_context *context, const struct json *cursor, 
     struct listing self = {context, .memberships = rows__buf(catalog), .w = w};
     struct access_context access = {.catalog = *catalog};
     struct history_moment moment;
-    struct part pipelines, points;
+    struct part pipelines, points, erased;
     struct standby_digest digest;
     struct standby_row row;
     struct str end;
@@ -353,6 +354,9 @@ status standby_list(struct standby_context *context, const struct json *cursor, 
     if (context->warehouse.role != ROLE_LOADING) /* Its own worker only compares the names. */
         TRY(history_moment_find(catalog, &context->warehouse, end, 0, &moment));
     TRY(describe_pipelines(&self, &row, &pipelines));
+    TRY(erasure_describe_dropped(catalog, context->warehouse.id,
+                                 standby__begin(&erased.text, catalog->arena)));
+    TRY(finish_part(&erased, "the erasures of a warehouse", catalog->diag));
     jw_object(w);
     jw_put_object(w, "head");
     jw_put_object(w, "cursor");
@@ -363,12 +367,15 @@ status standby_list(struct standby_context *context, const struct json *cursor, 
         jw_put_u64(w, "rules", digest.all);
     jw_put_u64(w, "pipelines", pipelines.hash);
     jw_put_u64(w, "points", points.hash);
+    jw_put_u64(w, "erased", erased.hash);
     jw_end(w);
     jw_put_bool(w, "full", self.since.value == 0);
     if (ends_early(&self))
         jw_put_bool(w, "ends-early", true);
     if (json_u64_or(cursor, "points", 0) != points.hash)
         jw_put_raw(w, "points", buf_view(&points.text.buf));
+    if (json_u64_or(cursor, "erased", 0) != erased.hash || self.since.value == 0)
+        jw_put_raw(w, "erased", buf_view(&erased.text.buf));
     TRY(write_standing(context, &row, w));
     jw_end(w);
     TRY(access_memberships(&access, &self.memberships));

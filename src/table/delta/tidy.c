@@ -3,7 +3,8 @@
  * tidy.c - keeps a Delta log short by writing checkpoints and deleting expired files.
  *
  * T1  The log is cut before the newest whole checkpoint that is older than its retention. The
- *     listing ends at the first younger file.
+ *     listing ends at the first younger file. For an erasure it is cut before the first checkpoint
+ *     that has none of the erased values in its statistics.
  * T2  A file of vectors, or of a change feed, goes when no file and no young remove names it, and
  *     when it is older than the retention of files. That needs a listing of the table, so it is
  *     done once a day. Data files go by Iceberg's expiry and by the removal of orphans.
@@ -30,6 +31,7 @@ struct tidy {
     struct delta_state state;
     struct delta_tidied *out;
     int64_t before_ms;
+    int64_t erased_versions;
     int64_t cut;              /* files of lower versions go */
     struct hash_table needed; /* files of vectors and sidecars */
     struct str folder;
@@ -86,6 +88,19 @@ static status find_cut(void *context, const struct foreign_entry *entry, struct 
     return OK;
 }
 
+static status find_clean_cut(void *context, const struct foreign_entry *entry, struct diag *diag)
+{
+    struct tidy *tidy = context;
+    struct str rest = entry->name;
+    int64_t version = 0;
+    (void)diag;
+    if (!delta_take_version(&rest, &version) || !str_is(rest, ".checkpoint.parquet") ||
+        entry->bytes == 0 || version < tidy->erased_versions - 1)
+        return OK;
+    tidy->cut = i64_max(tidy->cut, version);
+    return (status){STATUS_CANCELLED};
+}
+
 static status cut_entry(void *context, const struct foreign_entry *entry, struct diag *diag)
 {
     struct tidy *tidy = context;
@@ -102,8 +117,17 @@ static status cut_log(struct tidy *tidy, struct diag *diag)
     /* A commit that is being prepared may have begun to read the log. */
     tidy->before_ms = tidy->store->now_ms - i64_max(retention_ms, HOUR_MS);
     if ((delta_features_of(tidy->state.protocol) & DELTA_HAS(PROTECTION)) != 0)
-        return OK;
+        return tidy->erased_versions == 0
+                   ? OK
+                   : FAIL(diag, ILLEGAL_ARGUMENT,
+                          "The Delta log has the feature checkpointProtection, so tarn cannot "
+                          "delete its older commits. Drop that feature with Spark");
     TRY(sweep(tidy, "/" DELTA_LOG, find_cut, diag));
+    if (tidy->erased_versions > 0) {
+        TRY(sweep(tidy, "/" DELTA_LOG, find_clean_cut, diag));
+        if (tidy->cut < tidy->erased_versions - 1)
+            tidy->cut = tidy->out->version;
+    }
     if (tidy->cut == 0)
         return OK;
     TRY(sweep(tidy, "/" DELTA_LOG "/" DELTA_STAGED, cut_entry, diag));
@@ -225,12 +249,13 @@ static status tidy_all(struct tidy *tidy, struct diag *diag)
     return cut_log(tidy, diag);
 }
 
-status delta_tidy(struct foreign_store *store, struct arena *arena, struct diag *diag,
-                  struct delta_tidied *out)
+status delta_tidy(struct foreign_store *store, int64_t erased_versions, struct arena *arena,
+                  struct diag *diag, struct delta_tidied *out)
 {
     struct tidy tidy = {.store = store,
                         .arena = arena,
                         .out = out,
+                        .erased_versions = erased_versions,
                         .needed.allocator = store->allocator,
                         .batch = ARENA_ARRAY(arena, struct str, AT_ONCE)};
     *out = (struct delta_tidied){.version = -1};

@@ -13,9 +13,10 @@ struct delta_tidied {
     uint64_t actions; /* in it; 0: it was there already */
     uint64_t removed_files;
 };
-/* NOT_FOUND: there is no log. ILLEGAL_ARGUMENT. */
-status delta_tidy(struct foreign_store *store, struct arena *arena, struct diag *diag,
-                  struct delta_tidied *out);
+/* The first `erased_versions` commits go whatever their age, except that the newest one always
+ * stays. NOT_FOUND: there is no log. ILLEGAL_ARGUMENT. */
+status delta_tidy(struct foreign_store *store, int64_t erased_versions, struct arena *arena,
+                  struct diag *diag, struct delta_tidied *out);
 
 /* checkpoint.c: writes a classic checkpoint, and _last_checkpoint. */
 status delta_checkpoint_write(struct foreign_store *store, const struct delta_segment *segment,

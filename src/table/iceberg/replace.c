@@ -205,7 +205,7 @@ static status write_again(struct run *run, const struct manifest_file *list_entr
         filter.manifest = run->emptied;
     const struct data_walk walk = {write_entry, &filter, &run->entry, .with_metrics = true};
     TRY(data_walk_manifest(&walk, bytes, list_entry, &run->bytes, run->diag));
-    ASSERT(filter.removed > 0 && is_emptied == (filter.kept == 0)); /* as the first pass found */
+    ASSERT(is_emptied == (filter.kept == 0)); /* as the first pass found */
     if (filter.removed + filter.kept != list_entry->added_files + list_entry->existing_files)
         return FAIL(run->diag, INVALID,
                     "a manifest has %lld files, its list counts %lld; nothing was changed: %.*s",
@@ -214,6 +214,12 @@ static status write_again(struct run *run, const struct manifest_file *list_entr
                     STR_ARG(list_entry->path));
     run->writer.manifests_replaced++;
     return is_emptied ? OK : snapshot_writer_end(&run->writer, filter.manifest, run->diag);
+}
+
+static bool is_renewed(const struct run *run, const struct manifest_file *list_entry)
+{
+    return run->request->is_renewed != NULL &&
+           run->request->is_renewed(run->request->context, list_entry);
 }
 
 /* Rewrites a manifest if files are removed from it, else keeps it. Manifests without live files
@@ -228,8 +234,9 @@ static status filter_manifest(struct run *run, const struct manifest_file *list_
     const struct data_walk walk = {count_entry, &filter, &run->entry,
                                    .with_metrics = list_entry->content != MANIFEST_DATA};
     TRY(data_walk_manifest(&walk, bytes, list_entry, &run->bytes, run->diag));
-    return filter.removed > 0 ? write_again(run, list_entry, bytes, removes, filter.kept == 0)
-                              : snapshot_writer_keep(&run->writer, list_entry, run->diag);
+    return filter.removed > 0 || is_renewed(run, list_entry)
+               ? write_again(run, list_entry, bytes, removes, filter.kept == 0)
+               : snapshot_writer_keep(&run->writer, list_entry, run->diag);
 }
 
 static bool has_live_files(const struct manifest_file *list_entry)
@@ -245,6 +252,8 @@ static bool may_list(const struct run *run, const struct manifest_file *list_ent
 
 static bool may_change(const struct run *run, const struct manifest_file *list_entry)
 {
+    if (is_renewed(run, list_entry))
+        return true;
     if (list_entry->content == MANIFEST_DATA)
         return paths_may_be_in(&run->removed, list_entry) && may_list(run, list_entry);
     return list_entry->min_sequence_number < run->oldest_data || may_list(run, list_entry);

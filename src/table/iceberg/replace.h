@@ -39,6 +39,9 @@ struct replace {
     size_t list_entry_count;
     /* Whether a manifest may list a removed file or one of its deletes. NULL: each may. */
     bool (*may_list)(void *context, const struct manifest_file *list_entry);
+    /* Whether a manifest is written again although no file leaves it, so that it loses the entries
+     * of files that earlier snapshots have deleted. NULL: none is. */
+    bool (*is_renewed)(void *context, const struct manifest_file *list_entry);
     void *context;
     const struct snapshot_property *properties; /* for the summary */
     size_t property_count;

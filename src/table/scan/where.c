@@ -8,13 +8,19 @@
 
 #include "table/iceberg/transform.h"
 
-enum { TEXT_BYTES_MAX = 64 << 10, NESTING_MAX = 100, SHOWN_CHARACTERS = 40 };
+enum {
+    TEXT_BYTES_MAX = 1 << 20,
+    MADE_BYTES_MAX = 32 << 20,
+    NESTING_MAX = 100,
+    SHOWN_CHARACTERS = 40
+};
 
 struct where {
     struct arena *arena;
     struct diag *diag;
     struct str rest;
-    size_t nesting; /* AND, OR, NOT and parentheses so far */
+    size_t nesting;    /* AND, OR, NOT and parentheses so far */
+    size_t made_bytes; /* Each AND and OR copies both its sides. */
 };
 
 /* --- words and signs --- */
@@ -194,9 +200,13 @@ static status parse_value(struct where *where, struct str *out)
 
 /* --- tests --- */
 
-static status made(const struct where *where, struct str text, struct str *out)
+static status made(struct where *where, struct str text, struct str *out)
 {
     *out = text;
+    where->made_bytes += text.size;
+    if (where->made_bytes > MADE_BYTES_MAX)
+        return FAIL(where->diag, ILLEGAL_ARGUMENT,
+                    "a condition with such long lists of values must have fewer ANDs and ORs");
     return text.data == NULL ? NO_MEMORY(where->diag) : OK;
 }
 

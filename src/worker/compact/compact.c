@@ -119,7 +119,7 @@ static status check_writable(struct compact_job *job, struct diag *diag)
     return snapshot_writer_init(&writer, &base, &job->view.arena, diag);
 }
 
-static status read_rules(struct compact_job *job, const struct scope *scope, struct diag *diag)
+status compact_read_rules(struct compact_job *job, uint64_t spent_max, struct diag *diag)
 {
     struct compact_rules *rules = &job->rules;
     bool is_usual = json_is_null(json_get(job->task->input, "strategy"));
@@ -134,7 +134,7 @@ static status read_rules(struct compact_job *job, const struct scope *scope, str
     rules->is_for_gpu &= is_own;
     rules->keeps_order =
         keys.count > 0 || (is_own && is_usual && job->table.metadata->sort_order != NULL);
-    rules->bytes_max = u64_min(rules->bytes_max, scope->spent_max);
+    rules->bytes_max = u64_min(rules->bytes_max, spent_max);
     rules->bytes_max -= u64_min(rules->bytes_max, job->report.spent_bytes);
     if (rules->files_max != UINT64_MAX)
         rules->files_max -= u64_min(rules->files_max, job->report.removed_files);
@@ -163,7 +163,7 @@ static status run_round(struct compact_job *job, const struct scope *scope, stru
     struct compact_plan plan;
     bool may_divide = scope->pieces != NULL && job->partial_progress;
     TRY(compact_view_open(job, json_get(job->task->input, "where"), diag));
-    TRY(read_rules(job, scope, diag));
+    TRY(compact_read_rules(job, scope->spent_max, diag));
     TRY(find_partitions(job, scope, diag, &partitions));
     if (scope->pieces != NULL && job->report.commits == 0) {
         job->report.data_files = job->view.data_files;

@@ -256,6 +256,14 @@ static void forget_carried(struct commit *commit)
             remote_forget_file(&commit->job->table, commit->added[i].file.path, commit->arena);
 }
 
+static bool loses_rows(const struct commit *commit)
+{
+    bool loses = false;
+    for (size_t i = 0; i < commit->made_count; i++)
+        loses |= commit->made[i].loses_rows && !commit->made[i].is_lost;
+    return loses;
+}
+
 /* *out_done: nothing is left to be committed. COMMIT_FAILED: another writer was faster. */
 static status try_once(struct commit *commit, bool *out_done)
 {
@@ -267,7 +275,9 @@ static status try_once(struct commit *commit, bool *out_done)
     if (*out_done)
         return OK;
     commit->request.base = remote_snapshot_base(job->task->env, &commit->head);
-    commit->request.operation = "replace";
+    commit->request.operation = loses_rows(commit) ? "overwrite" : "replace";
+    commit->request.properties = job->erasing == NULL ? NULL : &job->erasing->label;
+    commit->request.property_count = job->erasing != NULL;
     commit->request.may_list = may_list;
     commit->request.context = &job->snapshot.scan;
     TRY(replace_files(&commit->request, &job->reader.base, commit->arena, commit->diag,

@@ -55,8 +55,8 @@ static status run_group(struct compact_job *job, const struct compact_group *gro
     bool all = false;
     status result = do_group(job, group, arena, diag, out);
     *out_done = is_ok(result);
-    if (is_ok(result))
-        return OK;
+    if (is_ok(result) || job->erasing != NULL) /* An erasure must not leave a file as it is. */
+        return result;
     if (group->way == COMPACT_SORT && job->rules.keeps_order && group->files->cluster == NULL &&
         (result.code == STATUS_UNSUPPORTED || result.code == STATUS_NOSPACE ||
          result.code == STATUS_NOMEM)) { /* G4 */

@@ -68,7 +68,6 @@ static status fetch_inputs(struct bring *bring)
     struct str constants = {NULL, 0};
     uint64_t largest = 0;
     for (size_t i = 0; i < made->input_count; i++) {
-        bool has_deleted = positions_count(&made->deleted[i]) > 0;
         largest = u64_max(largest, made->inputs[i]->size_bytes);
         if (made->inputs[i]->partition != partition) {
             partition = made->inputs[i]->partition;
@@ -76,7 +75,6 @@ static status fetch_inputs(struct bring *bring)
         }
         bring->inputs[i] = (struct engine_input){
             .path = arena_printf(bring->arena, "%s/in-%zu.parquet", bring->folder, i),
-            .deleted = has_deleted ? &made->deleted[i] : NULL,
             .sequence_number = made->inputs[i]->sequence_number,
             .first_row_id = made->inputs[i]->first_row_id,
             .constants = constants};
@@ -162,6 +160,11 @@ status compact_bring(struct compact_job *job, struct compact_made *made, const c
     compact_give_engine(job);
     TRY(compact_read_deleted(job, made, arena, diag));
     TRY(fetch_inputs(&bring));
+    if (job->erasing != NULL)
+        TRY(job->erasing->find_rows(job->erasing, made, bring.inputs, diag));
+    for (size_t i = 0; i < made->input_count; i++)
+        if (positions_count(&made->deleted[i]) > 0)
+            bring.inputs[i].deleted = &made->deleted[i];
     TRY(fetch_equalities(&bring, work));
     work->name_mapping = table_property(job->table.metadata, NAME_MAPPING_PROPERTY);
     work->inputs = bring.inputs;

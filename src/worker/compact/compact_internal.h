@@ -69,6 +69,17 @@ struct compact_listing {
     size_t delete_count, delete_room;
 };
 
+/* Makes a job rewrite only some files, without some of their rows (worker/erase). */
+struct compact_made;
+struct compact_erasing {
+    bool (*takes)(struct compact_erasing *self, struct str path);
+    /* Adds the rows to made->deleted, and sets made->loses_rows. `inputs` are the local copies. Any
+     * thread. */
+    status (*find_rows)(struct compact_erasing *self, struct compact_made *made,
+                        const struct engine_input *inputs, struct diag *diag);
+    struct snapshot_property label; /* for the summaries of its snapshots */
+};
+
 struct compact_job {
     struct worker_task *task;
     struct remote_table table; /* as it was when the plan was made */
@@ -85,6 +96,7 @@ struct compact_job {
     uint32_t fetchers;       /* large files of a group that are read side by side */
     uint32_t groups_at_once; /* 0: one */
     bool dry_run, partial_progress;
+    struct compact_erasing *erasing; /* NULL: no row changes */
     struct compact_listing *listing; /* NULL: this worker carries out the plans */
     /* Not NULL: it only removes the delete files that are idle after this work of a program. */
     const struct compact_listing *sweeps;
@@ -112,6 +124,7 @@ struct compact_job {
 struct compact_made {
     enum compact_way way;
     bool is_for_keys;
+    bool loses_rows; /* An erasure removes rows that no delete had removed. */
     const struct compact_source **inputs;
     size_t input_count;
     size_t *by_path; /* inputs in the order of their paths */
@@ -135,6 +148,8 @@ struct compact_made {
 /* compact.c: prepares a job for the task, and runs it to the task's result. */
 status compact_job_init(struct compact_job *job, struct worker_task *task, struct diag *diag);
 status compact_job_run(struct compact_job *job, struct diag *diag);
+/* Fills job->rules for a view that is open. The run ends when it has spent so many bytes. */
+status compact_read_rules(struct compact_job *job, uint64_t spent_max, struct diag *diag);
 /* Nothing would ever delete new files from the folder of a followed table. `verb` is what the user
  * wants to do, such as "Compact". */
 status compact_refuse_followed(const struct compact_job *job, const char *verb, struct diag *diag);

@@ -166,20 +166,25 @@ static status take_data(struct reader *reader, const struct scan_file *file, str
         return FAIL(diag, INVALID, "A manifest has a file of a negative size: %.*s",
                     STR_ARG(entry->path));
     TRY(scan_partitions_add(&out->partitions, file, diag, &partition));
-    struct compact_source source = {.path = arena_copy(reader->arena, entry->path),
-                                    .size_bytes = (uint64_t)entry->size_bytes,
-                                    .rows = (uint64_t)entry->record_count,
-                                    .row_groups = count_row_groups(entry),
-                                    .snapshot_id = entry->snapshot_id,
-                                    .sequence_number = entry->sequence_number,
-                                    .first_row_id =
-                                        entry->has_first_row_id ? entry->first_row_id : -1,
-                                    .partition = partition,
-                                    .is_parquet = str_eq_nocase(entry->format, STR("parquet"))};
+    struct compact_erasing *erasing = reader->job->erasing;
+    /* The other files only count for the deletes that apply to them. */
+    const bool is_kept = erasing == NULL || erasing->takes(erasing, entry->path);
+    struct compact_source source = {
+        .path = is_kept ? arena_copy(reader->arena, entry->path) : entry->path,
+        .size_bytes = (uint64_t)entry->size_bytes,
+        .rows = (uint64_t)entry->record_count,
+        .row_groups = count_row_groups(entry),
+        .snapshot_id = entry->snapshot_id,
+        .sequence_number = entry->sequence_number,
+        .first_row_id = entry->has_first_row_id ? entry->first_row_id : -1,
+        .partition = partition,
+        .is_parquet = str_eq_nocase(entry->format, STR("parquet"))};
     if (source.path.data == NULL ||
         !ARENA_GROW(reader->arena, out->files, out->file_count, reader->file_capacity))
         return exhausted(diag);
     TRY(find_deletes(reader, file, &source, diag));
+    if (!is_kept)
+        return OK;
     if (reader->job->rules.keys.count > 0)
         TRY(compact_keep_ranges(reader->job, entry, reader->arena, diag, &source.ranges));
     out->files[out->file_count++] = source;

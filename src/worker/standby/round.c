@@ -181,7 +181,7 @@ static status run(struct round *round, struct diag *diag, bool *out_was_idle)
     const bool is_behind = json_get(round->head, "ends-early") != NULL;
     *out_was_idle = json_size(round->objects) == 0 && !self->is_promoting && !is_behind;
     if (*out_was_idle && round->pipelines == NULL && json_get(round->head, "points") == NULL &&
-        round->began_ms < self->reported_ms + REPORT_MS)
+        json_get(round->head, "erased") == NULL && round->began_ms < self->reported_ms + REPORT_MS)
         return OK;
     buf_init(&tables, round->arena, SIZE_MAX);
     TRY(add_names(round, &tables, diag));

@@ -166,7 +166,7 @@ static void the_checkpoint_of_a_replaced_log_is_taken_back(void **state)
     assert_true(is_ok(
         foreign_put(store, delta_log_file(store->location, 0, ".json", arena), commit, NULL)));
     store->keep = replace_log;
-    assert_int_equal(delta_tidy(store, arena, &f->diag, &tidied).code, STATUS_UNAVAILABLE);
+    assert_int_equal(delta_tidy(store, 0, arena, &f->diag, &tidied).code, STATUS_UNAVAILABLE);
     assert_int_equal(f->files.count, 1);
 }
 

@@ -209,7 +209,7 @@ static status list_and_clean(struct foreign_store *store, struct str folder,
     struct delta_tidied tidied;
     store->list = lake->real_list;
     TRY(store->list(store, folder, take, context, diag));
-    TRY(delta_tidy(store, lake->arena, diag, &tidied));
+    TRY(delta_tidy(store, 0, lake->arena, diag, &tidied));
     lose(lake, lake->cleaned);
     return OK;
 }

@@ -47,3 +47,6 @@ test('snapshot-difference', executable('lake_snapshot_difference_test',
 test('table', executable('lake_table_test', 'table_test.c',
     dependencies: [iceberg_dep, cmocka_dep]),
   suite: 'unit/iceberg')
+test('erased', executable('lake_erased_test', 'erased_test.c',
+    dependencies: [iceberg_dep, cmocka_dep]),
+  suite: 'unit/iceberg')

@@ -92,9 +92,10 @@ void page_rows(struct visit *visit)
                          ? STR("this node runs with --worker off; use the command")
                          : STR("another table now has this name; load the page again");
     const struct json *sample =
-        visit->previewer != NULL && str_eq(html_text_at(visit_get(visit, "%s?snapshots=refs", path),
-                                                        "metadata/table-uuid"),
-                                           uuid)
+        visit->previewer != NULL &&
+                str_eq(html_text_at(visit_get(visit, "%s?snapshots=refs&x-preview=true", path),
+                                    "metadata/table-uuid"),
+                       uuid)
             ? read_sample(visit, uuid)
             : NULL;
     if (sample == NULL)

@@ -2,9 +2,11 @@
 /*
  * tables_read.c - tables and views as Hive's clients expect them, and their lists.
  */
+#include "server/api/clients.h"
 #include "server/api/hive/hive_call.h"
 #include "server/api/published.h"
 #include "server/background/meter/loads.h"
+#include "server/background/meter/reads.h"
 #include "state/access/passwords.h"
 #include "state/catalog/followed/behind.h"
 #include "table/hive/avro_columns.h"
@@ -149,14 +151,26 @@ status hive__write_table(struct hive_call *self, bool awaits_file, struct buf *o
     return OK;
 }
 
+/* Hive's clients bring keys of their own, so each load may lead to the rows. */
+static void count_load(struct hive_call *self)
+{
+    const struct catalog_hive_table *table = &self->table;
+    const struct catalog_ident name = {&table->database, 1, table->name};
+    loads_note(self->call.api->loads, (struct usage_resource){table->warehouse, table->id},
+               (struct load_counts){.loads = 1});
+    reads_note(self->call.api->reads,
+               &(struct read_event){table->warehouse, table->id, &name,
+                                    self->access.is_enforced ? self->access.user : STR(""),
+                                    STR("Hive Metastore client"), READER_LOADS,
+                                    clients_recognize(self->call.exchange).only_inspects});
+}
+
 status hive__get_table(struct hive_call *self)
 {
     TRY(hive__take_names(self));
     TRY(hive__find(self, CATALOG_TABLE_LOAD));
     if (self->table.object != CATALOG_HIVE_VIEW)
-        loads_note(self->call.api->loads,
-                   (struct usage_resource){self->table.warehouse, self->table.id},
-                   (struct load_counts){.loads = 1});
+        count_load(self);
     hive_put_head(&self->out, HIVE_STRUCT, self->result);
     TRY(hive__write_table(self, true, &self->out));
     return hive__attach_statistics(self, TABLE_STATISTICS, STR(""));
@@ -282,6 +296,8 @@ static status take_inside(struct hive_call *self, struct listing *listing)
         return OK;
     }
     TRY(found);
+    if (self->table.object != CATALOG_HIVE_VIEW && listing->awaits_files)
+        count_load(self);
     TRY(hive__write_table(self, listing->awaits_files, &bytes));
     TRY(buf_finish(&bytes, "a table", self->diag));
     /* Each table of a list has its own privileges, and a filter must not test a hidden value. */

@@ -75,7 +75,7 @@ struct manage_call {
     struct catalog_warehouse_change wanted;
     struct catalog_webhook webhook;
     struct str secret_told; /* a webhook's new secret, for the answer */
-    struct str sealed;      /* the secrets of a pipeline */
+    struct str sealed;      /* the secrets of a pipeline, or the filter of an erasure */
     struct event_wait news;
     uint64_t wait_ms; /* a change that found nothing to do is tried again for so long */
     uint32_t tries;
@@ -172,6 +172,16 @@ status manage__say(struct jobs_context *context, uint64_t task, uint64_t fence,
 status manage__say_all(struct jobs_context *context, const struct json *logs);
 /* Writes the log lines of a task as an answer. */
 status manage__write_said(struct jobs_context *context, uint64_t task, struct buf *out);
+/* manage_erasure_report.c */
+struct erasure;
+/* The erasure that the path names. NOT_FOUND also if the caller may not see it. */
+status manage__find_erasure(struct manage_call *call, struct catalog_context *context,
+                            struct erasure *out);
+/* Writes the members of the object Erasure. */
+void manage__write_erasure(const struct erasure *erasure, struct json_writer *w);
+/* Appends a struct str for each reason to doubt the filter of a plan with these items. */
+status manage__erasure_warnings(struct catalog_context *context, const struct buf *items,
+                                struct buf *out);
 /* manage_pipeline.c */
 /* Whether the definition in the body names an address that is plainly not public. */
 bool manage__pipeline_is_private(const struct manage_call *call);

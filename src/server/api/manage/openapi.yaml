@@ -17,6 +17,8 @@ security:
   - {"name": "Warehouses", "description": "See docs/reference/iceberg.md."}
   - {"name": "Deletion", "description": "See docs/reference/deletion.md."}
   - {"name": "Tables", "description": "See docs/reference/iceberg.md."}
+  - {"name": "Readers", "description": "See docs/guides/table-readers.md."}
+  - {"name": "Erasures", "description": "See docs/reference/erasure.md."}
   - {"name": "Points in time", "description": "See docs/reference/points.md."}
   - {"name": "Replicas", "description": "See docs/reference/replicas.md."}
   - {"name": "Webhooks", "description": "See docs/guides/webhooks.md."}
@@ -557,6 +559,123 @@ security:
         - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
       responses:
         "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/DeltaLog"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/namespaces/{namespace}/tables/{table}/readers":
+    "get":
+      operationId: "listReaders"
+      "tags": ["Readers"]
+      summary: "Lists who has been given a way to the table's rows, on any node."
+      x-access-rule: "READER_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "namespace", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Put the character U+001F between the levels."}
+        - {"name": "table", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ReaderList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/readers":
+    "post":
+      operationId: "listReadsOfUser"
+      "tags": ["Readers"]
+      summary: "Lists the tables that a user has read, dropped ones too."
+      x-access-rule: "READER_SEARCH"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ReaderQuestion"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ReaderList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/table-search":
+    "post":
+      operationId: "searchTables"
+      "tags": ["Readers"]
+      summary: "Finds the tables that have a column, or that nobody has read for some time."
+      x-access-rule: "TABLE_SEARCH"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/TableQuestion"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/FoundTables"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/erasures":
+    "post":
+      operationId: "planErasure"
+      "tags": ["Erasures"]
+      summary: "Makes the plan of an erasure. Workers then search its tables, and nothing changes. A plan that nobody starts is deleted after a day."
+      x-access-rule: "ERASURE_PLAN"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ErasureRequest"}}}
+      responses:
+        "201": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Erasure"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "get":
+      operationId: "listErasures"
+      "tags": ["Erasures"]
+      summary: "Lists the erasures of a warehouse, the oldest first."
+      x-access-rule: "ERASURE_LIST"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "pageToken", "in": "query", "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ErasureList"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/warehouse/{warehouse}/erasures/{name}":
+    "get":
+      operationId: "getErasure"
+      "tags": ["Erasures"]
+      summary: "Says what still has the rows of an erasure, and what was checked."
+      x-access-rule: "ERASURE_SHOW"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ErasureReport"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    "post":
+      operationId: "startErasure"
+      "tags": ["Erasures"]
+      summary: "Starts a plan once all its tables are searched, or brings the deadline of a running erasure forward."
+      x-access-rule: "ERASURE_START"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ErasureStart"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Erasure"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+    delete:
+      operationId: "cancelErasure"
+      "tags": ["Erasures"]
+      summary: "Deletes a plan, or ends an erasure without a proof. The snapshots that remain can then be restored again."
+      x-access-rule: "ERASURE_CANCEL"
+      parameters:
+        - {"name": "warehouse", "in": "path", "required": true, "schema": {"type": "string"}, "description": "Give the warehouse's name."}
+        - {"name": "name", "in": "path", "required": true, "schema": {"type": "string"}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Erasure"}}}}
+        default: {"$ref": "#/components/responses/Error"}
+  "/management/v1/tasks/{id}/erasure":
+    "post":
+      operationId: "getErasureOrder"
+      "tags": ["Erasures"]
+      summary: "Gives the filter to the worker that has a task of the kind tarn.erase-rows. Only tarn's own workers use it."
+      x-access-rule: "TASK_ERASURE"
+      parameters:
+        - {"name": "id", "in": "path", "required": true, "schema": {"type": "integer", "format": "int64"}}
+      requestBody:
+        required: true
+        content: {"application/json": {"schema": {"$ref": "#/components/schemas/ErasureFence"}}}
+      responses:
+        "200": {"description": "Success", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/ErasureOrder"}}}}
         default: {"$ref": "#/components/responses/Error"}
   "/management/v1/warehouse/{warehouse}/points":
     "get":
@@ -2458,6 +2577,158 @@ components:
       required: ["targets"]
       properties:
         targets: {"type": "array", "items": {"$ref": "#/components/schemas/DroppedTarget"}}
+    Erasure:
+      "type": "object"
+      description: "An erasure."
+      additionalProperties: true
+      required: ["id", "open-tables", "state", "is-foreign", "columns"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        open-tables: {"type": "integer", "format": "int64"}
+        "state": {"type": "string", "x-extensible-enum": ["plan", "running", "complete", "cancelled"], "description": "Known values are plan, running, complete, cancelled."}
+        is-foreign: {"type": "boolean", "description": "It was begun in another cluster, such as the source of this standby."}
+        columns: {"type": "array", "items": {"type": "string"}, "description": "These are the columns of its filter."}
+        "by": {"type": "string"}
+        due-ms: {"type": "integer", "format": "int64", "description": "From then on, whatever still has the rows is given up."}
+        started-ms: {"type": "integer", "format": "int64"}
+        deadline-ms: {"type": "integer", "format": "int64"}
+        ended-ms: {"type": "integer", "format": "int64"}
+    ErasureBranch:
+      "type": "object"
+      description: "A branch that has the rows."
+      additionalProperties: true
+      required: ["name", "rows"]
+      properties:
+        "name": {"type": "string"}
+        "rows": {"type": "integer", "format": "int64"}
+    ErasureFence:
+      "type": "object"
+      description: "The fence of the task."
+      additionalProperties: true
+      required: ["fence"]
+      properties:
+        "fence": {"type": "integer", "format": "int64"}
+    ErasureFindings:
+      "type": "object"
+      description: "What a worker has found in its last search of the table."
+      additionalProperties: true
+      required: ["rows", "table-rows", "table-bytes", "files", "unread-files", "stray-files", "opaque-files", "listed-files", "read-files", "outside-files", "other-files", "shared-folders", "partition-columns", "branches"]
+      properties:
+        "rows": {"type": "integer", "format": "int64", "description": "So many matching rows are in the data files of main, including those that are only marked as deleted."}
+        table-rows: {"type": "integer", "format": "int64", "description": "They describe all data files of main."}
+        table-bytes: {"type": "integer", "format": "int64", "description": "They describe all data files of main."}
+        "files": {"type": "integer", "format": "int64", "description": "So many files of any snapshot have the rows."}
+        unread-files: {"type": "integer", "format": "int64", "description": "So many of these could not be decoded, and count because their bounds allow a match."}
+        stray-files: {"type": "integer", "format": "int64", "description": "So many files without a snapshot have the rows, or are damaged."}
+        opaque-files: {"type": "integer", "format": "int64", "description": "So many manifests, statistics and other files without a snapshot are deleted without a search."}
+        listed-files: {"type": "integer", "format": "int64", "description": "So many files are in the table's folders, and so many had to be read because no bounds ruled them out."}
+        read-files: {"type": "integer", "format": "int64", "description": "So many files are in the table's folders, and so many had to be read because no bounds ruled them out."}
+        outside-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        other-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        shared-folders: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        partition-columns: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        branches: {"type": "array", "items": {"$ref": "#/components/schemas/ErasureBranch"}}
+    ErasureHolders:
+      "type": "object"
+      description: "What has the rows now."
+      additionalProperties: true
+      required: ["snapshots", "branches", "tags", "points", "delta-log"]
+      properties:
+        snapshots: {"type": "integer", "format": "int64"}
+        branches: {"type": "array", "items": {"type": "string"}}
+        "tags": {"type": "array", "items": {"type": "string"}}
+        points: {"type": "array", "items": {"type": "string"}}
+        delta-log: {"type": "boolean", "description": "The statistics in older commits of the table's Delta log may have values of the rows."}
+    ErasureList:
+      "type": "object"
+      description: "The erasures that the caller sees."
+      additionalProperties: true
+      required: ["erasures"]
+      properties:
+        erasures: {"type": "array", "items": {"$ref": "#/components/schemas/Erasure"}}
+        next-page-token: {"type": "string"}
+    ErasureName:
+      "type": "object"
+      description: "A table, or a namespace with all tables in it and below it that have the filter's columns."
+      additionalProperties: true
+      required: ["namespace"]
+      properties:
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "table": {"type": "string"}
+    ErasureOrder:
+      "type": "object"
+      description: "What a worker needs for one table of an erasure."
+      additionalProperties: true
+      required: ["where", "table-uuid", "ranges", "fields", "removes", "has-messages", "has-delta-log", "is-alone", "since-ms", "folders"]
+      properties:
+        "where": {"type": "string"}
+        table-uuid: {"type": "string"}
+        ranges: {"type": "string"}
+        fields: {}
+        removes: {"type": "boolean"}
+        has-messages: {"type": "boolean"}
+        has-delta-log: {"type": "boolean"}
+        is-alone: {"type": "boolean"}
+        since-ms: {"type": "integer", "format": "int64"}
+        folders: {"type": "array", "items": {"type": "string"}}
+    ErasureReport:
+      "type": "object"
+      description: "An erasure with its tables."
+      additionalProperties: true
+      required: ["id", "open-tables", "state", "is-foreign", "columns", "tables", "warnings", "not-reached"]
+      properties:
+        "id": {"type": "integer", "format": "int64"}
+        open-tables: {"type": "integer", "format": "int64"}
+        "state": {"type": "string", "x-extensible-enum": ["plan", "running", "complete", "cancelled"], "description": "Known values are plan, running, complete, cancelled."}
+        is-foreign: {"type": "boolean", "description": "It was begun in another cluster, such as the source of this standby."}
+        columns: {"type": "array", "items": {"type": "string"}, "description": "These are the columns of its filter."}
+        "by": {"type": "string"}
+        due-ms: {"type": "integer", "format": "int64", "description": "From then on, whatever still has the rows is given up."}
+        started-ms: {"type": "integer", "format": "int64"}
+        deadline-ms: {"type": "integer", "format": "int64"}
+        ended-ms: {"type": "integer", "format": "int64"}
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/ErasureTable"}}
+        warnings: {"type": "array", "items": {"type": "string"}, "description": "These are reasons to doubt the filter of a plan."}
+        not-reached: {"type": "array", "items": {"type": "string"}, "description": "These places may have the rows, and tarn cannot erase them."}
+    ErasureRequest:
+      "type": "object"
+      description: "The rows to erase."
+      additionalProperties: true
+      required: ["names", "where"]
+      properties:
+        "names": {"type": "array", "items": {"$ref": "#/components/schemas/ErasureName"}}
+        "where": {"type": "string", "description": "It is a filter as for `tarn erase --where`. No answer to a user repeats it."}
+    ErasureStart:
+      "type": "object"
+      description: "How an erasure runs."
+      additionalProperties: true
+      properties:
+        within-seconds: {"type": "integer", "format": "int64", "description": "It is the deadline, counted from now. The default is 30 days. With 0, all that still has the rows is given up at once."}
+        "force": {"type": "boolean", "description": "It starts a plan that has warnings."}
+    ErasureTable:
+      "type": "object"
+      description: "One table of an erasure."
+      additionalProperties: true
+      required: ["warehouse", "table", "namespace", "role", "step", "is-dropped", "is-scanned", "tries", "erased-rows", "rewritten-files", "rewritten-bytes"]
+      properties:
+        warehouse: {"type": "string"}
+        "table": {"type": "string"}
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "role": {"type": "string", "x-extensible-enum": ["table", "copy", "rejected"], "description": "Known values are table, copy, rejected."}
+        "step": {"type": "string", "x-extensible-enum": ["survey", "planned", "erase", "wait", "purge", "cut", "sweep", "check", "done", "given-up"], "description": "Known values are survey, planned, erase, wait, purge, cut, sweep, check, done, given-up."}
+        is-dropped: {"type": "boolean"}
+        is-scanned: {"type": "boolean", "description": "It is false where tarn deletes without reading, as for a dropped table or at a standby."}
+        "tries": {"type": "integer", "format": "int64"}
+        erased-rows: {"type": "integer", "format": "int64"}
+        rewritten-files: {"type": "integer", "format": "int64"}
+        rewritten-bytes: {"type": "integer", "format": "int64"}
+        problem: {"type": "string", "description": "It says why the last try of the step has failed."}
+        held-by: {"$ref": "#/components/schemas/ErasureHolders"}
+        "found": {"$ref": "#/components/schemas/ErasureFindings"}
+        ended-ms: {"type": "integer", "format": "int64"}
+        "task": {"type": "integer", "format": "int64"}
+        task-state: {"type": "string"}
+        progress: {}
     ErrorAnswer:
       "type": "object"
       description: "The body of every answer with a status of 400 or higher."
@@ -2641,6 +2912,25 @@ components:
         "until": {"type": "string"}
         "rows": {"type": "array", "items": {"type": "object", "additionalProperties": true}}
         next-page-token: {"type": "string", "description": "The last page has no token."}
+    FoundTable:
+      "type": "object"
+      description: "A table that was found."
+      additionalProperties: true
+      required: ["namespace", "name", "is-hive"]
+      properties:
+        namespace: {"type": "array", "items": {"type": "string"}}
+        "name": {"type": "string"}
+        is-hive: {"type": "boolean"}
+        column: {"type": "string"}
+        last-read-ms: {"type": "integer", "format": "int64", "description": "Upkeep does not count."}
+    FoundTables:
+      "type": "object"
+      description: "The tables that the caller may describe."
+      additionalProperties: true
+      required: ["tables"]
+      properties:
+        tables: {"type": "array", "items": {"$ref": "#/components/schemas/FoundTable"}}
+        counted-since-ms: {"type": "integer", "format": "int64"}
     GoneTopic:
       "type": "object"
       description: "A deleted topic of a pattern."
@@ -3401,6 +3691,40 @@ components:
         before: {"type": "number", "format": "double"}
         predicted: {"type": "number", "format": "double"}
         reported: {"type": "number", "format": "double"}
+    Reader:
+      "type": "object"
+      description: "What one engine of a user has received of one table."
+      additionalProperties: true
+      required: ["user", "table", "engine", "is-dropped", "is-upkeep", "loads", "credentials", "signatures", "plans", "previews", "first-ms", "last-ms", "of-the-past"]
+      properties:
+        "user": {"type": "string", "description": "It is empty while access control is off."}
+        "table": {"type": "string"}
+        engine: {"type": "string"}
+        is-dropped: {"type": "boolean"}
+        is-upkeep: {"type": "boolean", "description": "The client lacks the privilege read, or is one of tarn's own programs that shows no rows."}
+        "loads": {"type": "integer", "format": "int64"}
+        credentials: {"type": "integer", "format": "int64"}
+        signatures: {"type": "integer", "format": "int64"}
+        "plans": {"type": "integer", "format": "int64"}
+        previews: {"type": "integer", "format": "int64"}
+        first-ms: {"type": "integer", "format": "int64"}
+        last-ms: {"type": "integer", "format": "int64"}
+        of-the-past: {"type": "integer", "format": "int64", "description": "So many of these were for an earlier moment of the warehouse."}
+    ReaderList:
+      "type": "object"
+      description: "Readers, with one item for each table, user and engine."
+      additionalProperties: true
+      required: ["readers"]
+      properties:
+        readers: {"type": "array", "items": {"$ref": "#/components/schemas/Reader"}}
+        counted-since-ms: {"type": "integer", "format": "int64"}
+    ReaderQuestion:
+      "type": "object"
+      description: "A user whose reads are wanted."
+      additionalProperties: true
+      required: ["user"]
+      properties:
+        "user": {"type": "string", "description": "It has the form user:NAME."}
     Receipt:
       "type": "object"
       description: "How many files the leader has taken so far."
@@ -3845,6 +4169,13 @@ components:
       properties:
         tables: {"type": "array", "items": {"$ref": "#/components/schemas/TableOwnership"}}
         next-page-token: {"type": "string", "nullable": true, "description": "It is null on the last page."}
+    TableQuestion:
+      "type": "object"
+      description: "What the tables must have. Both conditions may be combined."
+      additionalProperties: true
+      properties:
+        column: {"type": "string", "description": "It is a name, or the path of a nested field. Letter case does not matter."}
+        unread-for-seconds: {"type": "integer", "format": "int64", "description": "It must not reach back before the cluster began to count readers."}
     TakeOver:
       "type": "object"
       description: "What to take over."

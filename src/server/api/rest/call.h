@@ -17,6 +17,7 @@
 #include "state/catalog/delta/delta.h"
 #include "state/catalog/history/history.h"
 #include "state/catalog/removal/commit_check.h"
+#include "state/usage/readers.h"
 #include "table/hive/adopt.h"
 
 struct api_call;
@@ -223,3 +224,7 @@ bool call__wants_access(const struct api_call *call);
 void call__forgive_grant(struct api_call *call);
 /* Answers 304 to a load with delegation if its If-None-Match has the final ETag. */
 void call__match_etag(struct api_call *call);
+
+/* reader.c: counts the caller as a reader of the table. */
+void call__note_reader(const struct api_call *call, uint32_t warehouse, uint64_t table,
+                       enum reader_count way);

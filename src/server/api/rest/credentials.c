@@ -408,6 +408,7 @@ static status get_keys(struct api_call *call, const struct table_place *place,
         made = check_scope(call, place, &wanted, out);
     note_vending(call, place->warehouse.name, made);
     TRY(made);
+    call__note_reader(call, place->warehouse.id, call->response.object_id, READER_CREDENTIALS);
     struct str session;
     TRY(vend_audit_name(&wanted, call->exchange->arena, &call->diag, &session));
     if (wanted.is_brief)

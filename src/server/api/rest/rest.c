@@ -225,6 +225,9 @@ static void count_scan(const struct api_call *call, struct catalog_context conte
 static void count_use(const struct api_call *call, const struct catalog_context *context)
 {
     const struct usage_resource table = {call->response.warehouse, call->response.object_id};
+    if (call->request.op == CATALOG_TABLE_LOAD || call->request.op == CATALOG_TABLE_PLAN)
+        call__note_reader(call, table.warehouse, table.id,
+                          call->request.op == CATALOG_TABLE_LOAD ? READER_LOADS : READER_PLANS);
     if (call->request.op == CATALOG_TABLE_PLAN || (call->request.op == CATALOG_TABLE_METRICS &&
                                                    loads_of_report(call->request.body).scans > 0))
         count_scan(call, *context, table);

@@ -230,6 +230,8 @@ static status read_parameter(struct arena *arena, struct str name, struct str va
         return read_bool(value, "x-hive", diag, &request->with_hive);
     if (str_is(name, "x-delta-log"))
         return read_bool(value, "x-delta-log", diag, &request->with_delta_log);
+    if (str_is(name, "x-preview"))
+        return read_bool(value, "x-preview", diag, &request->is_preview);
     if (str_is(name, "x-facts"))
         return read_bool(value, "x-facts", diag, &request->with_facts);
     if (str_is(name, "below-window"))

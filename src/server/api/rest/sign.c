@@ -315,5 +315,8 @@ status call__sign(struct api_call *call)
         (call->access.on_table & (PRIVILEGE_WRITE | PRIVILEGE_MAINTAIN)) == 0)
         signing->if_none_match = STR("*");
     TRY(sign(signing));
+    if (signing->allowed.reads)
+        call__note_reader(call, signing->place.warehouse.id, call->response.object_id,
+                          READER_SIGNATURES);
     return write_answer(signing);
 }

@@ -260,6 +260,7 @@ static status tidy_act(struct catalog_work *work, struct diag *diag)
     /* Its checkpoints are a part of the log, which only the owner writes. */
     TRY(gate_check(work->gate,
                    &(struct gate_order){table->warehouse, table->object_id, GATE_DELTA_LOG}, diag));
+    task->plan.erased_versions = json_i64_or(work->input, "erased-versions", 0);
     task->order.answer = remove_by_gate;
     task->order.weight = foreign_weight_of(task->metadata, work->arena);
     TRY(run(task, JOBS_KIND_CHECKPOINT, diag));

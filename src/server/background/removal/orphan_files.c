@@ -86,6 +86,8 @@ static bool is_ours(const struct search *search, struct str location)
 /* The file of a checksum is needed as long as the file that it belongs to. */
 static bool is_needed(struct search *search, struct str location)
 {
+    if (search->rules->is_wanted != NULL) /* Hidden folders have rows too, such as a change feed. */
+        return referenced_files_has(&search->referenced, location);
     arena_rewind(&search->name, PATH_BYTES_KEPT);
     struct str subject = hadoop_files_subject(location, &search->name);
     return subject.data == NULL || referenced_files_has(&search->referenced, subject) ||
@@ -94,7 +96,14 @@ static bool is_needed(struct search *search, struct str location)
 
 static bool is_orphan(struct search *search, const struct object_entry *entry)
 {
-    return is_ours(search, entry->location) && !is_needed(search, entry->location) &&
+    const struct orphan_rules *rules = search->rules;
+    const bool is_judged =
+        rules->is_wanted == NULL
+            ? is_ours(search, entry->location)
+            : rules->is_wanted(rules->context,
+                               str_from_pos(entry->location, search->job->folder.size),
+                               entry->modified_ms);
+    return is_judged && !is_needed(search, entry->location) &&
            entry->modified_ms < search->rules->older_than_ms &&
            !(search->rules->keeps_metadata && is_metadata_file(entry->location));
 }

@@ -15,6 +15,10 @@ struct orphan_rules {
     bool keeps_metadata; /* no metadata file is an orphan */
     bool is_follow_up;   /* of the search that has condemned files */
     bool dry_run;
+    /* For an erasure: it decides which files may be orphans, in any part of the folder. `name`
+     * follows the folder. NULL: those in the folders that Iceberg's and Delta's writers use. */
+    bool (*is_wanted)(const void *context, struct str name, uint64_t modified_ms);
+    const void *context;
 };
 enum { ORPHAN_EXAMPLES = 20 };
 struct orphan_report {

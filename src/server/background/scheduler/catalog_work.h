@@ -49,6 +49,7 @@ struct catalog_work {
     uint64_t freed_bytes; /* by the dry run of an expiry */
     struct str result;    /* made by `act`; of an expiry: why its bytes are not known */
     struct foreign_task *foreign; /* foreign/tasks.c */
+    struct clearing *clearing;    /* erasure_work.c */
 };
 
 struct catalog_work_kind {

@@ -10,6 +10,7 @@
  */
 #include "base/hash_table.h"
 #include "state/catalog/copy/copy_internal.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/events/events.h"
 #include "state/catalog/history/window.h"
 #include "state/catalog/lookup.h"
@@ -131,6 +132,8 @@ status copy__remove_snapshots(struct table_edit *edit, const struct json *commit
     struct catalog_context *context = edit->context;
     const struct json *ids = json_get(commit, "removed-snapshots");
     const struct json *added = json_get(json_get(commit, "metadata"), "snapshots");
+    const struct str mark =
+        json_text(json_get(json_get(commit, "metadata"), "properties"), ERASED_PROPERTY);
     struct window window = {.is_on = false};
     struct buf text = rows__buf(context);
     const struct json *json = NULL;
@@ -144,7 +147,12 @@ status copy__remove_snapshots(struct table_edit *edit, const struct json *commit
         int64_t id = 0;
         if (!json_as_i64(json, &id))
             return FAIL(context->diag, INVALID, "%s: a snapshot id is no number", what);
-        bool stays = false;
+        bool stays = false, has_erased_rows = false;
+        TRY(erasure__names(edit, mark, id, &has_erased_rows));
+        if (has_erased_rows) {
+            jw_i64(&w, id);
+            continue;
+        }
         TRY(is_in_window(edit, &window, added, id, &stays));
         status may = points__check_removal(edit, id);
         if (stays || may.code == STATUS_COMMIT_FAILED) {
@@ -158,7 +166,11 @@ status copy__remove_snapshots(struct table_edit *edit, const struct json *commit
     jw_end(&w);
     jw_end(&w);
     TRY(json_parse_buf(&text, context->diag, &json));
-    return table__update_remove_snapshots(edit, json);
+    /* The points were asked above, and do not keep what an erasure has removed at the source. */
+    context->is_below_points = true;
+    const status removed = table__update_remove_snapshots(edit, json);
+    context->is_below_points = false;
+    return removed;
 }
 
 status copy__add_snapshot(struct table_edit *edit, const struct json *json)

@@ -5,6 +5,7 @@
  */
 #include "base/hash_table.h"
 #include "state/catalog/copy/copy_internal.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/rows.h"
 
 #include <inttypes.h>
@@ -186,7 +187,7 @@ status copy__properties(struct table_edit *edit, const struct json *metadata)
         if (!table__property_is_reserved(name) && !is_mark(name))
             TRY(table__property_set(edit, name, text));
     }
-    return OK;
+    return erasure__adopt(edit, json_text(wanted, ERASED_PROPERTY), present);
 }
 
 static status make_key(struct table_edit *edit, struct str name, const struct json *json,

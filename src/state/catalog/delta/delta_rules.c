@@ -127,7 +127,7 @@ static status check_retention(struct table_edit *edit)
     struct str row;
     bool found = false;
 
-    if (edit->log_cut <= edit->base.first_log)
+    if (edit->log_cut <= edit->base.first_log || context->is_below_points)
         return OK;
     if (edit->log_cut < edit->base.next_log)
         TRY(table__history_get(edit, PART_LOG, edit->log_cut, &row, &found));

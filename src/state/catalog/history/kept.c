@@ -142,7 +142,7 @@ static struct point_object object_of(const struct table_edit *edit)
 status points__check_removal(struct table_edit *edit, int64_t id)
 {
     struct catalog_context *context = edit->context;
-    if (edit->creating || !history_is_kept(&edit->place->warehouse))
+    if (edit->creating || context->is_below_points || !history_is_kept(&edit->place->warehouse))
         return OK;
     if (edit->kept_by_points.arena == NULL) {
         edit->kept_by_points = rows__buf(context);

@@ -4,6 +4,7 @@
  * access checks run over it unchanged.
  */
 #include "base/timefmt.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/history/history_internal.h"
 #include "state/catalog/rows.h"
 
@@ -83,6 +84,25 @@ static status fail_gone(const struct past_reader *reader, const char *what, stru
                 what, time, STR_ARG(why));
 }
 
+static status fail_expired(struct past_reader *reader, const struct history_table *table)
+{
+    struct catalog_context *context = &reader->context;
+    char time[TIMEFMT_SIZE];
+    struct str mark;
+    TRY(erasure_mark_get(context, (struct erasure_place){table->warehouse, table->id}, &mark));
+    const uint64_t id = erased_by(
+        mark, erased_position(table->then.last_sequence_number, table->then.last_updated_ms));
+    if (id == 0)
+        return fail_gone(reader, "table",
+                         arena_printf(context->arena, "its snapshot %" PRId64 " has expired since",
+                                      table->then.current_snapshot_id));
+    timefmt_iso_ms(hlc_ms(reader->moment.stamp), time);
+    return FAIL(context->diag, HISTORY_GONE,
+                "The table cannot be read as it was at %s: it had rows then that the erasure "
+                "%" PRIu64 " has removed. Tables without such rows can still be read",
+                time, id);
+}
+
 static status open_table(struct past_reader *reader, struct str key)
 {
     struct history_table table = {reader->warehouse, key_read_u64(key, KEY_IN_SIZE)};
@@ -92,14 +112,13 @@ static status open_table(struct past_reader *reader, struct str key)
         return OK;
     TRY(history__table_at(context, reader->moment.stamp, &table));
     if (table.is_gone)
-        return fail_gone(reader, "table", STR("it was dropped since, and is not kept any more"));
+        return fail_gone(reader, "table",
+                         STR("it was dropped since, and is not kept any more or was erased"));
     int64_t current = table.then.current_snapshot_id;
     if (current != TABLE_NO_SNAPSHOT)
         TRY(history__has_snapshot(context, &table, current, &has_snapshot));
     if (!has_snapshot)
-        return fail_gone(
-            reader, "table",
-            arena_printf(context->arena, "its snapshot %" PRId64 " has expired since", current));
+        return fail_expired(reader, &table);
     reader->table = table;
     reader->header = STR("");
     return OK;

@@ -16,6 +16,7 @@
 #include "table/foreign/choices.h"
 #include "table/foreign/properties.h"
 #include "table/hudi/follow.h"
+#include "table/iceberg/erased.h"
 #include "table/schema/field_names.h"
 
 #include <inttypes.h>
@@ -65,7 +66,8 @@ static enum fate fate_of(const struct filling *self, struct str name)
     if (str_is(name, DELTA_FOLLOWED) || str_is(name, HUDI_FOLLOWED) ||
         str_is(name, FOREIGN_BEHIND) || str_is(name, GC_UNTIL_ADOPTED) ||
         str_is(name, FIELD_NAMES_PROPERTY) || str_is(name, FIELD_NAMES_UNDONE) ||
-        str_is(name, MOVE_PROPERTY_TO) || str_is(name, MOVE_PROPERTY_UUID) ||
+        str_is(name, ERASED_PROPERTY) || str_is(name, MOVE_PROPERTY_TO) ||
+        str_is(name, MOVE_PROPERTY_UUID) ||
         (str_is(name, "gc.enabled") && json_get(from->properties, GC_UNTIL_ADOPTED) != NULL) ||
         (str_is(name, NAME_MAPPING_PROPERTY) && to->header.delta_mode != DELTA_OFF))
         return IS_TARNS;

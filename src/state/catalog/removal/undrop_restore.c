@@ -2,6 +2,7 @@
 /*
  * undrop_restore.c - gives a dropped table, view or part of a Hive table back to its users.
  */
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/events/events.h"
 #include "state/catalog/hive/hive_internal.h"
 #include "state/catalog/locations/locations.h"
@@ -59,6 +60,7 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         TRY(table__check_undrop(context, &place, id));
         TRY(locations__return(context, &found, id));
         TRY(left_files__forget(context, found.id, id));
+        TRY(erasure_wake(context, (struct erasure_place){found.id, id}));
     }
     TRY(dropped.is_hive ? hive__restore(context, &place, &dropped)
                         : catalog__name_put(context, &place, kind, id));

@@ -145,6 +145,7 @@ struct table_edit {
     uint64_t id;
     bool creating;
     bool is_registered; /* it is created from a metadata file */
+    bool sets_erasures; /* Otherwise a change of ERASED_PROPERTY is left out. */
     bool changed;
     uint64_t undo_version; /* not 0: older versions are unpublished, so undo rows are written */
     struct table_header base;
@@ -216,6 +217,9 @@ void *table__grow(struct arena *arena, void *items, size_t count, size_t *capaci
 
 status table__index_get(struct table_edit *edit, int64_t snapshot_id,
                         struct table_snapshot_index *out, bool *out_found);
+/* *out is NULL if the table has no such snapshot. */
+status table__snapshot_get(struct table_edit *edit, int64_t id, const struct json **out,
+                           uint64_t *out_ordinal);
 status table__index_put(struct table_edit *edit, int64_t snapshot_id,
                         struct table_snapshot_index index);
 struct table_snapshot_index table__index_decode(struct str row); /* borrows the row */

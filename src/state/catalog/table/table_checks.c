@@ -8,6 +8,7 @@
 #include "state/catalog/table/table_checks.h"
 
 #include "base/property.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/removal/borrowing.h"
 #include "state/catalog/removal/commit_check.h"
 #include "state/catalog/removal/owner.h"
@@ -35,21 +36,6 @@ static bool has_delta_log(const struct table_edit *edit)
     return edit->base.delta_mode == DELTA_CLOSED || edit->base.delta_mode == DELTA_BY_CATALOG;
 }
 
-/* *out is NULL if the table has no such snapshot. */
-static status read_snapshot(struct table_edit *edit, int64_t id, const struct json **out,
-                            uint64_t *out_ordinal)
-{
-    struct table_snapshot_index index = {.ordinal = 0};
-    struct str text;
-    bool found = false;
-    *out = NULL;
-    TRY(table__index_get(edit, id, &index, &found));
-    if (found)
-        TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &text, &found));
-    *out_ordinal = index.ordinal;
-    return found ? table__fragment(edit->context, text, out) : OK;
-}
-
 /* The reasons that the table's state gives to anything that a commit adds. */
 static status begin_version(struct table_edit *edit, struct checked_version *out)
 {
@@ -71,7 +57,7 @@ static status note(struct table_edit *edit, struct checked_version *version, int
 {
     struct catalog_context *context = edit->context;
     uint64_t ordinal = 0;
-    TRY(read_snapshot(edit, base, &version->base, &ordinal));
+    TRY(table__snapshot_get(edit, base, &version->base, &ordinal));
     version->base_location = json_text(version->base, "manifest-list");
     if (version->snapshot != NULL)
         version->location = json_text(version->snapshot, "manifest-list");
@@ -178,6 +164,7 @@ status table__check_new_snapshot(struct table_edit *edit, const struct json *sna
     struct checked_version version;
     const struct check_outcome *outcome = NULL;
     const int64_t parent = json_i64_or(snapshot, "parent-snapshot-id", TABLE_NO_SNAPSHOT);
+    TRY(erasure__check_snapshot(edit, snapshot));
     TRY(begin_version(edit, &version));
     TRY(added_names_newest(context, (struct added_names_table){version.warehouse, edit->id},
                            version.mark.name_rows, parent, &in_index->name_row));
@@ -232,7 +219,7 @@ status table__check_branch(struct table_edit *edit, int64_t snapshot_id)
     if (edit->base.delta_mode != DELTA_BY_CATALOG &&
         (edit->context->renews_schemas || edit->context->is_for_standby))
         return OK;
-    TRY(read_snapshot(edit, snapshot_id, &snapshot, &ordinal));
+    TRY(table__snapshot_get(edit, snapshot_id, &snapshot, &ordinal));
     return check_types(edit, snapshot);
 }
 
@@ -258,7 +245,7 @@ static status check_return(struct table_edit *edit)
     if (id == edit->base.current_snapshot_id || (edit->has_added && edit->added_id == id) ||
         table__is_followed(&edit->now) || edit->context->is_for_standby)
         return OK;
-    TRY(read_snapshot(edit, id, &snapshot, &ordinal));
+    TRY(table__snapshot_get(edit, id, &snapshot, &ordinal));
     if (snapshot == NULL || ordinal >= edit->base.next_snapshot)
         return OK;
     if (!has_delta_log(edit) && !edit->context->renews_schemas) /* A Delta log has its own rule. */
@@ -276,7 +263,7 @@ status table__check_undrop(struct catalog_context *context, const struct catalog
         return OK;
     TRY(ALLOCATE(context->arena, edit, 1, context->diag));
     TRY(table__edit_open(edit, context, place, id));
-    TRY(read_snapshot(edit, edit->now.current_snapshot_id, &snapshot, &ordinal));
+    TRY(table__snapshot_get(edit, edit->now.current_snapshot_id, &snapshot, &ordinal));
     return snapshot == NULL || table__is_followed(&edit->now)
                ? OK
                : note_return(edit, snapshot, TABLE_NO_SNAPSHOT, edit->now.metadata_location);

@@ -116,7 +116,7 @@ static status apply_changes(struct table_edit *edit, const struct table__commit_
     TRY(table__follow_names(edit));
     TRY(table__finish_checks(edit));
     TRY(hive__take_file(edit));
-    if (edit->changed)
+    if (edit->changed && !edit->context->is_erasing)
         TRY(copy__end_mark(edit));
     return delta__decide(edit);
 }

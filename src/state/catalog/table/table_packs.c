@@ -24,6 +24,20 @@ status table__history_get(struct table_edit *edit, enum key_part part, uint64_t 
                      context->diag, out, out_found);
 }
 
+status table__snapshot_get(struct table_edit *edit, int64_t id, const struct json **out,
+                           uint64_t *out_ordinal)
+{
+    struct table_snapshot_index index = {.ordinal = 0};
+    struct str text;
+    bool found = false;
+    *out = NULL;
+    TRY(table__index_get(edit, id, &index, &found));
+    if (found)
+        TRY(table__history_get(edit, PART_SNAPSHOT, index.ordinal, &text, &found));
+    *out_ordinal = index.ordinal;
+    return found ? table__fragment(edit->context, text, out) : OK;
+}
+
 /* An arena for one pack at a time. */
 static void scratch_init(const struct table_edit *edit, struct arena *scratch)
 {

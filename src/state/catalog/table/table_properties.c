@@ -10,6 +10,7 @@
 #include "state/catalog/locations/locations.h"
 #include "state/catalog/property_map.h"
 #include "state/catalog/table/table.h"
+#include "table/iceberg/erased.h"
 
 struct table_properties {
     struct property_map map;
@@ -147,13 +148,19 @@ status table__properties_keep_key(struct table_edit *edit, uint64_t replaced)
                 "Cannot replace an encrypted table by one with another " PROPERTY_ENCRYPTION_KEY);
 }
 
+/* Restores, replacements and Delta's writers send all properties as they once were. */
+static bool is_guarded(const struct table_edit *edit, struct str key)
+{
+    return !edit->sets_erasures && str_is(key, ERASED_PROPERTY);
+}
+
 status table__property_set(struct table_edit *edit, struct str key, struct str value)
 {
     struct catalog_context *context = edit->context;
     struct table_properties *properties = NULL;
     TRY(table__properties(edit, &properties));
     const struct str *before = property_map__get(&properties->map, key);
-    if (before != NULL && str_eq(*before, value))
+    if ((before != NULL && str_eq(*before, value)) || is_guarded(edit, key))
         return OK;
     if (before != NULL)
         TRY(keep_key(edit, key));
@@ -168,7 +175,7 @@ status table__property_remove(struct table_edit *edit, struct str key)
 {
     struct table_properties *properties = NULL;
     TRY(table__properties(edit, &properties));
-    if (!property_map__remove(&properties->map, key))
+    if (is_guarded(edit, key) || !property_map__remove(&properties->map, key))
         return OK;
     touch(edit);
     return keep_key(edit, key);

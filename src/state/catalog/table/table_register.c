@@ -12,6 +12,7 @@
  *     exist, no sequence number is above the table's, the logs are in order of time.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/maintenance/maintenance_rules.h"
 #include "state/catalog/maintenance/policy.h"
@@ -400,6 +401,7 @@ static status read_properties(struct registration *reg)
     while (json_next(&iter, &key, &value))
         if (json_as_str(value, &text))
             TRY(table__property_set(reg->edit, key, text));
+    TRY(erasure__adopt(reg->edit, json_text(map, ERASED_PROPERTY), reg->replaced));
     TRY(table__protection_inherit(reg->edit, reg->replaced));
     enum delta_mode mode = DELTA_OFF;
     if (table__properties_are_changed(reg->edit))

@@ -4,6 +4,7 @@
  *
  * The ref "main" and current-snapshot-id always name the same snapshot.
  */
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/table/table_checks.h"
 
 #include <inttypes.h>
@@ -131,6 +132,8 @@ status table__update_set_ref(struct table_edit *edit, const struct json *update)
                     "need, or first run: tarn table adopt",
                     ref.is_tag ? "tag" : "branch", STR_ARG(str_cut(name, 200)));
     TRY(find_snapshot(edit, &ref, &entry));
+    if (!ref.is_tag && !entry.added)
+        TRY(erasure__check_branch(edit, entry.snapshot_id));
     if (!is_main && !ref.is_tag)
         TRY(table__check_branch(edit, entry.snapshot_id));
     old.snapshot_id = ref.snapshot_id;

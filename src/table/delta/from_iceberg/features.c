@@ -56,7 +56,7 @@ static status refuse_null_defaults(struct delta_job *job)
 static status keep_feed_exact(struct delta_job *job)
 {
     if (!delta__will_be_on(job, DELTA_FEED_SETTING) || !changes_rows(job) || !job->removes_files ||
-        !job->may_copy_rows || job->is_rollback)
+        !job->may_copy_rows || job->is_rollback || job->has_change_files)
         return OK;
     return refuse_if(
         job, !property_flag(job->request->table->current->summary, "replace-partitions", false),

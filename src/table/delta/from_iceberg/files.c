@@ -10,6 +10,7 @@
 #include "table/delta/from_iceberg/job.h"
 #include "table/delta/values.h"
 #include "table/foreign/footers.h"
+#include "table/iceberg/erased.h"
 
 #include <inttypes.h>
 
@@ -73,11 +74,39 @@ static bool wants(void *context, struct str key)
     return file != NULL && is_looked_up(file);
 }
 
+/* An erasure rewrites files, so its worker leaves a change file for each that has lost live
+ * rows. */
+static status write_change_file(struct delta_job *job, const struct json *add)
+{
+    const struct table_snapshot *current = job->request->table->current;
+    const struct str erasure = json_text(current == NULL ? NULL : current->summary, ERASED_SUMMARY);
+    struct str location;
+    uint64_t size = 0;
+    if (erasure.size == 0 || !job->changes_data || job->is_rollback ||
+        !delta__will_be_on(job, DELTA_FEED_SETTING))
+        return OK;
+    const struct str name = erased_change_file(erasure, json_text(add, "path"), job->arena);
+    TRY(TEXT_PRINTF(job->arena, location, job->diag, "%.*s/%.*s", STR_ARG(job->store->location),
+                    STR_ARG(name)));
+    const status found = job->store->size(job->store, location, job->diag, &size);
+    if (found.code == STATUS_NOT_FOUND) {
+        diag_reset(job->diag);
+        return OK;
+    }
+    TRY(found);
+    job->has_change_files = true;
+    buf_printf(&job->text, "{\"cdc\":{\"dataChange\":false,\"path\":\"%.*s\",\"size\":%" PRIu64,
+               STR_ARG(name), size);
+    write_members(&job->text, add, (const char *const[]){"partitionValues", NULL});
+    return end_action(job);
+}
+
 static status write_remove(struct delta_job *job, const struct json *add)
 {
     static const char *const names[] = {
         "path",      "partitionValues",         "size", "deletionVector",
         "baseRowId", "defaultRowCommitVersion", NULL};
+    TRY(write_change_file(job, add));
     job->removed++;
     begin_action(job, "remove");
     write_members(&job->text, add, names);

@@ -67,7 +67,7 @@ struct delta_job {
     /* files.c */
     struct file_facts new_files;
     struct delta_value_texts value_texts;
-    bool removes_files;
+    bool removes_files, has_change_files;
     bool may_copy_rows; /* A new file does not come from an append. */
 
     /* text.c */

@@ -1,0 +1,437 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * manage_erasure_scope.c - finds the tables of a new erasure. No note quotes the filter.
+ */
+#include "server/api/manage/manage_erasure_scope.h"
+
+#include "base/hash_table.h"
+#include "state/access/rejected_tables.h"
+#include "state/catalog/copy/copy.h"
+#include "state/catalog/removal/holdings.h"
+#include "state/catalog/removal/left_files.h"
+#include "state/catalog/rows.h"
+#include "state/catalog/table/table.h"
+#include "state/command/command.h"
+#include "table/scan/expr.h"
+
+enum { PAGE = 1000, NOTES_MAX = 200, SCRATCH_BYTES = 256 << 20 };
+
+/* An Iceberg table that has a name, or can be restored. */
+struct table_seen {
+    struct erasure_place place;
+    struct catalog_ident ident;
+    bool is_dropped;
+};
+struct copy_seen {
+    struct table_seen table;
+    struct str source; /* its uuid */
+};
+
+struct finding {
+    struct catalog_context *context;
+    struct erasure_scope *scope;
+    struct arena page, one;  /* for a page of names, and for one table */
+    struct hash_table taken; /* by place */
+    struct hash_table uuids; /* size_t: the index of the item with this uuid */
+    struct buf copies;       /* of struct copy_seen */
+    size_t unnoted;
+};
+
+static struct catalog_context in_arena(const struct finding *self, struct arena *arena)
+{
+    struct catalog_context context = *self->context;
+    context.arena = arena;
+    return context;
+}
+
+static status note(struct finding *self, const struct catalog_ident *ident, const char *rest)
+{
+    struct str name;
+    struct str text;
+    if (BUF_COUNT(self->scope->notes, struct str) >= NOTES_MAX) {
+        self->unnoted++;
+        return OK;
+    }
+    TRY(catalog__dotted(self->context, ident, &name));
+    TRY(TEXT_PRINTF(self->context->arena, text, self->context->diag, "%.*s %s.", STR_ARG(name),
+                    rest));
+    buf_append(&self->scope->notes, &text, sizeof(text));
+    return OK;
+}
+
+enum asked { NOT_ASKED, BY_NAMESPACE, BY_NAME };
+
+static enum asked asked_for(const struct erasure_scope *scope, const struct catalog_ident *ident)
+{
+    enum asked asked = NOT_ASKED;
+    for (size_t i = 0; i < scope->name_count; i++) {
+        const struct catalog_ident *name = &scope->names[i];
+        if (!command_is_below(ident, name))
+            continue;
+        if (name->name.size == 0)
+            asked = BY_NAMESPACE;
+        else if (name->level_count == ident->level_count && str_eq(name->name, ident->name))
+            return BY_NAME;
+    }
+    return asked;
+}
+
+/* --- the filter and a table's columns --- */
+
+static status list_columns(struct finding *self, const struct json *filter)
+{
+    static const char *const parts[] = {"left", "right", "child"};
+    struct buf *columns = &self->scope->columns;
+    struct str term;
+    for (size_t i = 0; i < COUNTOF(parts); i++)
+        if (json_get(filter, parts[i]) != NULL)
+            TRY(list_columns(self, json_get(filter, parts[i])));
+    if (!json_as_str(json_get(filter, "term"), &term))
+        return OK;
+    for (size_t i = 0; i < BUF_COUNT(*columns, struct str); i++)
+        if (str_eq_nocase(BUF_ITEMS(*columns, struct str)[i], term))
+            return OK;
+    if (BUF_COUNT(*columns, struct str) == ERASURE_COLUMNS_MAX)
+        return FAIL(self->context->diag, ILLEGAL_ARGUMENT,
+                    "The filter of an erasure can have at most %d columns", ERASURE_COLUMNS_MAX);
+    buf_append(columns, &term, sizeof(term));
+    return OK;
+}
+
+static bool has_columns(const struct erasure_scope *scope, const struct schema *schema)
+{
+    for (size_t i = 0; i < BUF_COUNT(scope->columns, struct str); i++) {
+        size_t at = 0;
+        while (at < schema_field_count(schema) &&
+               !str_eq_nocase(schema_field_at(schema, at)->full_name,
+                              BUF_ITEMS(scope->columns, struct str)[i]))
+            at++;
+        if (at == schema_field_count(schema))
+            return false;
+    }
+    return true;
+}
+
+/* Writes a schema with the top-level fields that have the filter's columns. */
+static status write_fields(const struct scan_binder *binder, struct buf *out)
+{
+    struct hash_table written = {.arena = binder->arena};
+    buf_str(out, STR("{\"type\":\"struct\",\"schema-id\":0,\"fields\":["));
+    for (size_t i = 0; i < binder->predicate_count; i++) {
+        const struct schema_field *field = binder->predicates[i]->field;
+        bool is_new = false;
+        while (field->parent_id >= 0)
+            field = schema_field_by_id(binder->schema, field->parent_id);
+        TRY(hash_table_add(&written, hash_table_number((uint64_t)field->id), binder->diag, NULL,
+                           &is_new));
+        if (!is_new)
+            continue;
+        buf_str(out, written.count > 1 ? STR(",") : STR(""));
+        json_write(out, field->json);
+    }
+    buf_str(out, STR("]}"));
+    return buf_finish(out, "the columns of a filter", binder->diag);
+}
+
+/* *out is empty if the filter does not fit. */
+static status fit_filter(struct finding *self, const struct table_seen *table, bool is_needed,
+                         struct str *out)
+{
+    struct catalog_context one = in_arena(self, &self->one);
+    struct scan_binder binder = {.arena = &self->one, .plain_times = true, .diag = one.diag};
+    struct key key = key_part(table->place.warehouse, KEY_TABLE, table->place.table, PART_SCHEMA);
+    struct buf fields = rows__buf(self->context);
+    const struct scan_expr *expr = NULL;
+    const struct json *row = NULL;
+    struct schema *schema = NULL;
+    struct table_header header;
+    *out = STR("");
+    TRY(table__header_get(one.view, one.arena, table->place.warehouse, table->place.table, one.diag,
+                          &header));
+    key_i32(&key, header.current_schema_id);
+    TRY(rows__get(&one, &key, &row));
+    TRY(schema_parse(one.arena, row, one.diag, &schema));
+    binder.schema = schema;
+    if (!is_needed && !has_columns(self->scope, binder.schema))
+        return OK;
+    const status bound = scan_expr_parse(&binder, self->scope->filter, &expr);
+    if (!is_ok(bound) && (is_needed || status_class_of(bound.code) != CLASS_INVALID))
+        return bound;
+    if (!is_ok(bound)) {
+        diag_reset(one.diag);
+        return note(self, &table->ident,
+                    "has the filter's columns with other types. Erase its rows with a filter of "
+                    "its own, or write the values in quotes");
+    }
+    TRY(write_fields(&binder, &fields));
+    *out = buf_view(&fields);
+    return OK;
+}
+
+/* --- taking a table --- */
+
+static status why_unreached(struct finding *self, const struct table_seen *table, struct str uuid,
+                            const char **out)
+{
+    struct catalog_context one = in_arena(self, &self->one);
+    struct catalog_warehouse warehouse;
+    struct catalog_holding holding;
+    struct catalog_dropped dropped;
+    bool can_purge = true;
+    TRY(catalog_warehouse_by_id(&one, table->place.warehouse, &warehouse));
+    TRY(catalog_holding_get(&one, warehouse.id, table->place.table, &holding));
+    if (table->is_dropped) {
+        TRY(catalog_dropped_get(&one, warehouse.id, holding.id, &dropped));
+        TRY(erasure_can_purge(&one, &dropped, uuid, &can_purge));
+    }
+    *out = NULL;
+    if (holding.is_followed)
+        *out = "follows a log that another program writes. Delete the rows with that program, or "
+               "run `tarn table adopt` first";
+    else if (warehouse.role != ROLE_WRITABLE)
+        *out = "is in a read-only warehouse. Erase its rows at the source";
+    else if (!can_purge)
+        *out = "has left the catalog, and its files may belong to another table or catalog now";
+    return OK;
+}
+
+static status take(struct finding *self, const struct table_seen *table, enum erasure_role role,
+                   struct str fields)
+{
+    struct catalog_context *context = self->context;
+    struct buf *items = &self->scope->items;
+    struct erasure_item item = {.place = table->place,
+                                .role = role,
+                                .is_dropped = table->is_dropped,
+                                .may_purge = table->is_dropped,
+                                .fields = fields};
+    const char *why = NULL;
+    size_t *index = NULL;
+    bool is_new = false;
+    TRY(hash_table_add(&self->taken, (struct hash128){table->place.table, table->place.warehouse},
+                       context->diag, NULL, &is_new));
+    if (!is_new)
+        return OK;
+    TRY(erasure_item_describe(context, &table->ident, &item));
+    TRY(why_unreached(self, table, item.uuid, &why));
+    if (why != NULL)
+        return note(self, &table->ident, why);
+    if (BUF_COUNT(*items, struct erasure_item) == ERASURE_TABLES_MAX)
+        return FAIL(context->diag, ILLEGAL_ARGUMENT,
+                    "An erasure can have at most %d tables. Name smaller namespaces",
+                    ERASURE_TABLES_MAX);
+    TRY(hash_table_add_text(&self->uuids, item.uuid, context->diag, &index, &is_new));
+    *index = BUF_COUNT(*items, struct erasure_item);
+    buf_append(items, &item, sizeof(item));
+    return buf_finish(items, "the tables of an erasure", context->diag);
+}
+
+/* --- all tables --- */
+
+static status remember_copy(struct finding *self, const struct table_seen *table)
+{
+    struct catalog_context one = in_arena(self, &self->one);
+    const struct key key =
+        key_part(table->place.warehouse, KEY_TABLE, table->place.table, PART_PROPERTIES);
+    struct arena *arena = self->context->arena;
+    struct copy_seen copy = {*table};
+    const struct json *properties = NULL;
+    struct str *levels = NULL;
+    TRY(rows__get(&one, &key, &properties));
+    if (json_text(properties, COPY_PROPERTY_OF).size == 0)
+        return OK;
+    TRY(TEXT_COPY(arena, copy.source, json_text(properties, COPY_PROPERTY_OF), one.diag));
+    TRY(TEXT_COPY(arena, copy.table.ident.name, table->ident.name, one.diag));
+    TRY(ALLOCATE(arena, levels, table->ident.level_count, one.diag));
+    for (size_t i = 0; i < table->ident.level_count; i++)
+        TRY(TEXT_COPY(arena, levels[i], table->ident.levels[i], one.diag));
+    copy.table.ident.levels = levels;
+    buf_append(&self->copies, &copy, sizeof(copy));
+    return buf_finish(&self->copies, "the copies of tables", one.diag);
+}
+
+static status look_at(struct finding *self, const struct table_seen *table)
+{
+    const enum asked asked = table->place.warehouse == self->scope->warehouse.id
+                                 ? asked_for(self->scope, &table->ident)
+                                 : NOT_ASKED;
+    struct str fields = STR("");
+    arena_reset(&self->one);
+    TRY(remember_copy(self, table));
+    if (asked != NOT_ASKED)
+        TRY(fit_filter(self, table, asked == BY_NAME && !table->is_dropped, &fields));
+    return fields.size == 0 ? OK : take(self, table, ERASURE_OF_TABLE, fields);
+}
+
+static status walk_named(struct finding *self, uint32_t warehouse, bool of_hive)
+{
+    struct catalog_context page = in_arena(self, &self->page);
+    struct str after = STR("");
+    for (size_t count = PAGE; count == PAGE;) {
+        struct catalog_named *all = NULL;
+        arena_reset(&self->page);
+        TRY(catalog_named_after(&page, warehouse, of_hive, after, PAGE, &all, &count));
+        for (size_t i = 0; i < count; i++) {
+            if (!of_hive)
+                TRY(look_at(self, &(struct table_seen){{warehouse, all[i].id}, all[i].ident}));
+            else if (asked_for(self->scope, &all[i].ident) != NOT_ASKED)
+                TRY(note(self, &all[i].ident,
+                         "is a Hive table, which tarn does not search. Run `tarn table adopt` "
+                         "first"));
+        }
+        if (count > 0)
+            TRY(TEXT_COPY(self->context->arena, after, all[count - 1].place, page.diag));
+    }
+    return OK;
+}
+
+static status walk_dropped(struct finding *self, uint32_t warehouse)
+{
+    uint64_t after = 0;
+    for (size_t count = PAGE; count == PAGE;) {
+        struct catalog_dropped *all = NULL;
+        arena_reset(&self->page);
+        TRY(catalog_dropped_list(self->context->view, &self->page, warehouse, after, PAGE,
+                                 self->context->diag, &all, &count));
+        for (size_t i = 0; i < count; after = all[i++].id) {
+            if (all[i].kind != CATALOG_OBJECT_TABLE || all[i].is_snapshots)
+                continue;
+            if (!all[i].is_hive)
+                TRY(look_at(self,
+                            &(struct table_seen){{warehouse, all[i].id}, all[i].ident, true}));
+            else if (warehouse == self->scope->warehouse.id &&
+                     asked_for(self->scope, &all[i].ident) != NOT_ASKED)
+                TRY(note(self, &all[i].ident,
+                         "has dropped Hive files, which tarn does not search. See `tarn undrop "
+                         "list`"));
+        }
+    }
+    return OK;
+}
+
+/* Their schemas are gone with their rows, so only the user can tell whether they matter. */
+static status note_left_files(struct finding *self)
+{
+    struct str after = STR("");
+    do {
+        struct buf all = rows__buf(self->context);
+        TRY(left_files_list(self->context, &self->scope->warehouse, after, PAGE, &all, &after));
+        for (size_t i = 0; i < BUF_COUNT(all, struct left_files); i++) {
+            const struct left_files *left = &BUF_ITEMS(all, struct left_files)[i];
+            if (left->expires_ms == 0 && asked_for(self->scope, &left->ident) != NOT_ASKED)
+                TRY(note(self, &left->ident,
+                         "was dropped without a purge, and its files are still stored. Delete them "
+                         "with `tarn undrop purge`"));
+        }
+    } while (after.size > 0);
+    return OK;
+}
+
+/* --- derived tables --- */
+
+static const struct erasure_item *item_at(const struct finding *self, size_t index)
+{
+    return &BUF_ITEMS(self->scope->items, struct erasure_item)[index];
+}
+
+static status take_rejected(struct finding *self)
+{
+    struct catalog_context *context = self->context;
+    const struct catalog_warehouse *warehouse = &self->scope->warehouse;
+    const size_t count = BUF_COUNT(self->scope->items, struct erasure_item);
+    struct access_context access = {.catalog = *context};
+    struct buf rejected = rows__buf(context);
+    struct buf sources = rows__buf(context);
+    struct catalog_ident *names = NULL;
+    TRY(ALLOCATE(context->arena, names, count + 1, context->diag));
+    for (size_t i = 0; i < count; i++)
+        TRY(erasure_item_name(context, item_at(self, i), &names[i]));
+    TRY(rejected_tables_of(&(struct rejected_tables){.now = &access, .warehouse = warehouse}, names,
+                           count, &rejected, &sources));
+    for (size_t i = 0; i < BUF_COUNT(sources, size_t); i++) {
+        struct table_seen table = {{warehouse->id}, BUF_ITEMS(rejected, struct catalog_ident)[i]};
+        struct catalog__place place;
+        bool found = false;
+        if (is_ok(catalog__place_find(context, warehouse, &table.ident, &place)))
+            TRY(catalog__name_find(context, &place, CATALOG_OBJECT_TABLE, &table.place.table,
+                                   &found));
+        diag_reset(context->diag);
+        if (found)
+            TRY(take(self, &table, ERASURE_OF_REJECTED,
+                     item_at(self, BUF_ITEMS(sources, size_t)[i])->fields));
+    }
+    return OK;
+}
+
+/* A copy has the field ids of its source, and may have copies itself. */
+static status take_copies(struct finding *self)
+{
+    for (size_t before = 0; before != self->taken.count;) {
+        before = self->taken.count;
+        for (size_t i = 0; i < BUF_COUNT(self->copies, struct copy_seen); i++) {
+            const struct copy_seen *copy = &BUF_ITEMS(self->copies, struct copy_seen)[i];
+            const size_t *index = hash_table_find_text(&self->uuids, copy->source);
+            if (index == NULL)
+                continue;
+            const struct erasure_item *source = item_at(self, *index);
+            arena_reset(&self->one);
+            TRY(take(self, &copy->table,
+                     source->role == ERASURE_OF_REJECTED ? ERASURE_OF_REJECTED : ERASURE_OF_COPY,
+                     source->fields));
+        }
+    }
+    return OK;
+}
+
+static status refuse_nothing(const struct finding *self)
+{
+    const struct buf *notes = &self->scope->notes;
+    if (notes->size > 0)
+        return FAIL(self->context->diag, ILLEGAL_ARGUMENT, "No table can be erased: %.*s",
+                    STR_ARG(BUF_ITEMS(*notes, struct str)[0]));
+    return FAIL(self->context->diag, ILLEGAL_ARGUMENT,
+                "No table there has all columns of the filter. `tarn find --column NAME` lists the "
+                "tables that have a column");
+}
+
+static status find_all(struct finding *self)
+{
+    struct catalog_context *context = self->context;
+    struct catalog_warehouse *warehouses = NULL;
+    struct str rest;
+    size_t count = 0;
+    TRY(list_columns(self, self->scope->filter));
+    TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &warehouses, &count));
+    for (size_t i = 0; i < count; i++) {
+        TRY(walk_named(self, warehouses[i].id, false));
+        TRY(walk_dropped(self, warehouses[i].id));
+    }
+    TRY(walk_named(self, self->scope->warehouse.id, true));
+    TRY(note_left_files(self));
+    TRY(take_rejected(self));
+    TRY(take_copies(self));
+    if (self->unnoted > 0) {
+        TRY(TEXT_PRINTF(context->arena, rest, context->diag,
+                        "%zu further tables are out of reach for the same reasons.",
+                        self->unnoted));
+        buf_append(&self->scope->notes, &rest, sizeof(rest));
+    }
+    TRY(buf_finish(&self->scope->notes, "the notes of an erasure", context->diag));
+    return self->scope->items.size > 0 ? OK : refuse_nothing(self);
+}
+
+status erasure_scope_find(struct catalog_context *context, struct erasure_scope *scope)
+{
+    struct finding self = {.context = context,
+                           .scope = scope,
+                           .taken = {.arena = context->arena},
+                           .uuids = {.arena = context->arena, .item_bytes = sizeof(size_t)},
+                           .copies = rows__buf(context)};
+    scope->items = scope->notes = scope->columns = rows__buf(context);
+    arena_init(&self.page, allocator_heap(), SCRATCH_BYTES);
+    arena_init(&self.one, allocator_heap(), SCRATCH_BYTES);
+    const status result = find_all(&self);
+    arena_deinit(&self.one);
+    arena_deinit(&self.page);
+    return result;
+}

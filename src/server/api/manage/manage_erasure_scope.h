@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+/*
+ * manage_erasure_scope.h - finds the tables of a new erasure.
+ */
+#include "state/catalog/erasure/erasure.h"
+
+struct erasure_scope {
+    /* The caller sets these. */
+    struct catalog_warehouse warehouse;
+    const struct catalog_ident *names; /* of tables, and of namespaces */
+    size_t name_count;
+    const struct json *filter; /* as Iceberg's expression */
+
+    struct buf items;   /* of struct erasure_item */
+    struct buf notes;   /* of struct str: sentences about tables that it cannot reach */
+    struct buf columns; /* of struct str */
+};
+
+/*
+ * Finds the named tables, those of the namespaces that have the filter's columns, their copies and
+ * rejected tables, and the dropped ones among all these. It reads a row of every table of the
+ * cluster, so it needs a pool thread. ILLEGAL_ARGUMENT: the filter does not fit a named table, or
+ * no table at all.
+ */
+status erasure_scope_find(struct catalog_context *context, struct erasure_scope *scope);
