@@ -90,7 +90,7 @@ class Formats(Lake):
         return f"{UNITY}/delta/v1/catalogs/{self.warehouse}/schemas/ns/tables/{name}"
 
     def delta(self, name, version=None):
-        address = {"aws_endpoint_url": minio.server().uri, "aws_allow_http": "true",
+        address = {"aws_endpoint_url": self.world.store.uri, "aws_allow_http": "true",
                    "aws_region": minio.REGION} if self.world.is_production else {}
         return deltalake.DeltaTable(
             f"uc://{self.warehouse}.{self.namespace}.{name}", version=version,

@@ -25,6 +25,9 @@ ELSEWHERE = {
     "the suite hive: access.grants_audit_and_events": "HIVE_LOCK HIVE_LOCK_LIST",
     "the suite points: restrictions.a_rebuild_keeps_the_restrictions_of_its_name":
         "RESTRICTION_LIST RESTRICTION_REMOVE",
+    "the suite erase: guards.only_owners_erase_and_the_value_is_kept_nowhere":
+        "ERASURE_SHOW ERASURE_START ERASURE_CANCEL ERASURE_COMPLETE",
+    "the suite erase: readers.every_api_on_every_node": "TABLE_READ",
     "identity.ways_to_send_a_token": "OAUTH_TOKEN",
     "identity.the_first_token_works_once": "ACCESS_STATUS ACCESS_LOGIN ACCESS_INIT",
     "identity.the_admin_port": "CLUSTER_SHOW CLUSTER_CHANGE SNAPSHOT_TAKE SNAPSHOT_READ PROBE "

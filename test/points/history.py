@@ -23,7 +23,7 @@ WEIGHTS = {"create": 4, "append": 4, "transaction": 6, "delete": 2, "alter": 3, 
            "tag": 2, "view": 2, "namespace": 2, "rename": 3, "swap": 1, "drop": 2, "compact": 1,
            "expire": 1, "feed": 1, "point": 3, "drop_point": 1, "restore": 6, "kill_leader": 0.5,
            "relocate": 3, "copy_moment": 2, "disaster": 0.5, "insert": 2, "forbid": 2,
-           "write_delta": 3, "cluster": 1}
+           "write_delta": 3, "cluster": 1, "erase": 1}
 # A take-over finds these steps in the store again.
 COMMITS = ("append", "transaction", "delete", "alter", "branch", "tag", "compact", "feed",
            "insert", "write_delta", "cluster")
@@ -46,7 +46,7 @@ def scope_of(scope):
 
 class History:
     """A step returns False if the state does not allow it."""
-    weights, slow_steps = WEIGHTS, ("cluster", "kill_leader", "disaster")
+    weights, slow_steps = WEIGHTS, ("cluster", "erase", "kill_leader", "disaster")
 
     def __init__(self, seed):
         self.lake, self.random, self.numbers = fresh(), random.Random(seed), itertools.count(1)
@@ -280,6 +280,29 @@ class History:
                                  "--below-window", "--yes")
             after = {each.snapshot_id for each in self.load(name).snapshots()}
             self.expired |= {(self.state.objects[name].uuid, each) for each in before - after}
+            return True
+        return False
+
+    def erase(self):
+        """The filter has a column of its own, so it meets no dropped table and no earlier copy."""
+        for name in self.tables():
+            number, ids = next(self.numbers), self.state.objects[name].ids()
+            self.load(name).update_schema().add_column(f"c{number}", LongType()).commit()
+            self.change(name, columns=(*self.state.objects[name].columns, f"c{number}"))
+            kept, batch = self.new_rows()
+            batch = pa.table({"id": [*batch["id"].to_pylist(), number],
+                              f"c{number}": [*[0] * len(kept), number]})
+            self.load(name).append(batch)
+            self.wrote(name, ids | kept | {number})
+            self.record()
+            before = {each.snapshot_id for each in self.load(name).snapshots()}
+            done = self.lake.admin.json("erase", ".".join(name), "--where", f"c{number} = {number}",
+                                        "--now", "--force", "--yes")
+            assert done["state"] == "complete", done
+            after = {each.snapshot_id for each in self.load(name).snapshots()}
+            assert before - after == {self.state.objects[name].refs["main"].snapshot}, done
+            self.expired |= {(self.state.objects[name].uuid, each) for each in before - after}
+            self.wrote(name, ids | kept)
             return True
         return False
 

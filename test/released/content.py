@@ -39,6 +39,7 @@ SIGNING = "whsec_c2VjcmV0IG9mIHRoZSB3ZWJob29rIQ=="
 # An address of this machine alone: nothing answers there while folders are made, and the suite's
 # receivers come there.
 AWAY = "127.46.4.9"
+READER = "released-reader"  # an engine that only `erasures` names
 LONG: dict[str, Any] = {"type": "struct", "fields": [
     {"id": 1, "name": "id", "required": True, "type": "long"},
     {"id": 2, "name": "name", "required": False, "type": "string"}]}
@@ -540,6 +541,29 @@ def clustered(m: Maker, catalog: RestCatalog) -> None:
     assert "tarn has chosen" in said, said
 
 
+def erasures(m: Maker) -> None:
+    """One that is complete and one that waits for its deadline, and a reader of their table."""
+    m.cli("warehouse", "create", "erased")
+    catalog = RestCatalog("tarn", uri=m.uri, warehouse="erased")
+    catalog.create_namespace("a")
+    table = catalog.create_table(("a", "people"), pa.schema([("id", pa.int64())]))
+    for first in 0, 100:
+        table.append(pa.table({"id": pa.array(range(first, first + 100), pa.int64())}))
+    exchange(m.node.address, "GET", "/v1/erased/namespaces/a/tables/people",
+             headers={"User-Agent": READER})
+    with subprocess.Popen([m.binary, "worker", "--uri", m.uri],
+                          stderr=subprocess.DEVNULL) as worker:
+        try:
+            for flags in ("--where", "id = 7", "--now"), ("--where", "id = 107"):
+                m.cli("erase", "a.people", *flags, "--yes", "--warehouse", "erased")
+            deadline = time.monotonic() + 60
+            while READER not in m.cli("table", "readers", "a.people", "--warehouse", "erased"):
+                assert time.monotonic() < deadline, "the reader was not counted"
+                time.sleep(0.2)
+        finally:
+            worker.terminate()
+
+
 def copies(m: Maker) -> None:
     """A copy, a moved table, a fenced source, and a standby that has no worker any more."""
     for name in ("original", "copies", "promoted", "standby"):
@@ -962,6 +986,7 @@ def fill(m: Maker, snapshots: int) -> list[dict[str, Any]]:
     pipelines(m)
     from_pulsar(m)
     copies(m)
+    erasures(m)
     # The suite commits to this one.
     m.ask("POST", "/v1/lake/namespaces", {"namespace": ["next"]})
     catalog.create_table(("next", "t"), schema=pa.schema([pa.field("id", pa.int64())])).append(

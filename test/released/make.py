@@ -20,7 +20,7 @@ import time
 import uuid
 from typing import Any
 
-from content import AWAY, SECRET, SIGNING, Maker, fill, repeated, rights, rows, say
+from content import AWAY, READER, SECRET, SIGNING, Maker, fill, repeated, rights, rows, say
 from expected import AMONG, ANY, hive, paths
 from folders import ARCHIVE, HERE, ROOT, Node, held
 from formats import RECORD, release_number, stored_forms
@@ -38,6 +38,7 @@ PAST_PATHS = ["/management/v1/warehouse/past/points", "/v1/past@good/namespaces"
 REPLICA_PATHS = [f"/management/v1/warehouse/{name}/replica"
                  for name in ("original", "promoted", "standby")]
 LAKE = "/management/v1/warehouse/lake"
+ERASED = "/management/v1/warehouse/erased"
 Expectation = dict[str, Any]
 
 
@@ -78,6 +79,9 @@ def marked(path: str, answer: Any) -> tuple[Any, int | None]:
         answer = {"total": {"holders": live, "tables-not-measured": 0}}
     if text.endswith("/replica"):  # These follow the clock and the workers.
         answer = {key: value for key, value in answer.items() if key not in ("lag-ms", "problem")}
+    if text.endswith("/readers"):  # Opening the folder adds readers.
+        answer["readers"] = [AMONG, *(each for each in answer["readers"]
+                                      if each["engine"] == READER)]
     if text.endswith("/workers"):
         answer = {"workers": ANY}
     if "/webhooks" in text:
@@ -94,6 +98,8 @@ def record(m: Maker, again: list[Expectation]) -> list[Expectation]:
     address = m.node.address
     found: list[Expectation] = []
     for path in [*paths(address), *DELTA_PATHS, *PAST_PATHS, *REPLICA_PATHS,
+                 f"{ERASED}/erasures", f"{ERASED}/namespaces/a/tables/people/readers",
+                 f"{ERASED}/erasures/{m.ask('GET', f'{ERASED}/erasures')['erasures'][0]['id']}",
                  "/management/v1/warehouse/undo/left-files",
                  "/management/v1/warehouse/undo/ownership/tables", "/management/v1/cost/prices",
                  "/management/v1/cost?table=shop.orders", f"{LAKE}/ownership",

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What an erasure refuses, and what tarn keeps of its filter."""
+
+import pathlib
+
+import files
+from planted import (MARKER, PERSON, WHERE, audited, by_name, erase, fresh, holders, ids_of,
+                     people, planted, status, until_complete)
+from waiting import until
+
+
+def test_erased_rows_do_not_come_back():
+    lake = fresh()
+    table = planted(lake)
+    first, _, last = (each.snapshot_id for each in table.snapshots())
+    lake.admin.tarn("point", "create", "before")
+    report = erase(lake, "ns.t")
+    refusal = f"the erasure {report['id']} has removed"
+    assert refusal in lake.admin.tarn("table", "rollback", "ns.t", last, code=1)
+    assert refusal in lake.admin.tarn("restore", "--to", "before", "--yes", code=4)
+    assert "has removed rows from it" in lake.admin.tarn(
+        "table", "register", "ns.t", table.metadata_location, "--overwrite", "--yes", code=1)
+    route = f"/v1/{lake.warehouse}/namespaces/ns/tables/t"
+    for update in ({"action": "set-snapshot-ref", "ref-name": "b", "type": "branch",
+                    "snapshot-id": last},
+                   {"action": "add-snapshot", "snapshot": {
+                       "snapshot-id": 1, "parent-snapshot-id": last, "sequence-number": 99,
+                       "timestamp-ms": report["started-ms"], "summary": {"operation": "append"},
+                       "manifest-list": table.current_snapshot().manifest_list}}):
+        lake.commit("t", {"action": "remove-properties", "removals": ["tarn.erasures"]})
+        assert refusal in lake.send("POST", route, {"requirements": [], "updates": [update]}).text
+    assert ids_of(lake, "t") == list(range(30))
+    lake.admin.tarn("table", "rollback", "ns.t", first)
+
+    lake.admin.tarn("erase", "cancel", report["id"], "--yes")
+    assert status(lake, report)["state"] == "cancelled"
+    lake.admin.tarn("table", "rollback", "ns.t", last)
+    assert ids_of(lake, "t") == [*range(30), PERSON]
+
+
+def test_later_rows_are_not_erased_unasked():
+    lake = fresh()
+    planted(lake)
+    report = erase(lake, "ns.t")
+    lake.table("t").append(people(PERSON))
+    said = lake.admin.tarn("erase", "finish", report["id"], "--yes", code=7)
+    assert "were written to the branch main after the erasure" in said
+    assert ids_of(lake, "t")[-1] == PERSON
+    erase(lake, "ns.t", "--now")
+    until_complete(lake, report)
+    assert holders(lake) == []
+
+
+def test_a_doubtful_filter_changes_nothing():
+    lake = fresh()
+    planted(lake).append(people(*range(100, 300)))
+    version = lake.table("t").metadata_location
+    for where, words in (("email = 'nobody'", "matches no stored row"),
+                         ("id > 20", "would lose 210 of its 231 rows"),
+                         ("mail = 'x'", "mail"), ("id = 'x'", "id"), ("id = ", "")):
+        assert words in lake.admin.tarn("erase", "ns.t", "--where", where, "--now", "--yes", code=1)
+    assert "all columns" in lake.admin.tarn("erase", "ns", "--where", "a = 1", "--yes", code=1)
+    lake.admin.tarn("erase", "ns.typo", "--where", WHERE, "--yes", code=3)
+    assert "--yes" in lake.admin.tarn("erase", "ns.t", "--where", WHERE, code=2)
+    assert lake.table("t").metadata_location == version and lake.admin.json("erase", "status") == []
+    assert erase(lake, "ns.t", "--force", where="email = 'nobody'")["state"] == "complete"
+
+
+def test_only_owners_erase_and_the_value_is_kept_nowhere():
+    lake = fresh().guarded()
+    planted(lake)
+    writer = lake.user("writer")
+    lake.admin.tarn("grant", "read,write,maintain", "on", "warehouse", lake.warehouse, "to",
+                    "writer")
+    assert "own" in writer.tarn("erase", "ns.t", "--where", WHERE, "--yes", code=5)
+    report = erase(lake, "ns.t")
+    assert writer.json("erase", "status") == []
+    route = f"/management/v1/warehouse/{lake.warehouse}/erasures/{report['id']}"
+    for method, body in ("GET", None), ("POST", {"within-seconds": 0}), ("DELETE", None):
+        assert writer.send(method, route, body).status_code == 404
+    report = lake.admin.json("erase", "finish", report["id"], "--yes")
+    assert by_name(report)["t"]["found"]["listed-files"] > 0
+
+    def proofs():
+        records = audited(lake, "--operation", "ERASURE_COMPLETE")
+        return [each for each in records if f"erasure {report['id']} " in each["detail"]]
+
+    assert "1 rows were removed" in until(proofs, "the audit log has the proof")[0]["detail"]
+    own = [each for each in pathlib.Path(lake.world.folder).rglob("*") if each.is_file()]
+    assert any(each.suffix == ".mdb" for each in own)
+    assert [each for each in own if MARKER.encode() in files.read(str(each))
+            and "erased" not in str(each)] == []
+    assert MARKER not in lake.world.said()

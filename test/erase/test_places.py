@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The other places that have the rows."""
+
+import json
+
+import deltalake
+import files
+import pyarrow as pa
+import runner
+from both import SHARED, delta_at, write_at
+from broker import Broker
+from lake import refused
+from planted import (MARKER, PERSON, WHERE, by_name, erase, fresh, holders, ids_of, people, planted,
+                     sql, status, until_complete)
+from waiting import until
+
+
+def test_a_point_loses_only_the_affected_table():
+    lake = fresh()
+    table = planted(lake)
+    first, second, _ = (each.snapshot_id for each in table.snapshots())
+    table.manage_snapshots().create_tag(first, "early").create_tag(second, "late").commit()
+    lake.create("other", {}, people(1).schema).append(people(1, 2))
+    lake.admin.tarn("point", "create", "month-end")
+    plan = lake.admin.tarn("erase", "ns", "--where", WHERE, "--dry-run")
+    assert MARKER in plan and "branch main; 2 snapshots; tag late; point month-end" in plan, plan
+    assert ids_of(lake, "t")[-1] == PERSON and lake.admin.json("erase", "status") == []
+
+    report = erase(lake, "ns")
+    held = by_name(report)["t"]["held-by"]
+    assert (held["snapshots"], held["tags"], held["points"]) == (3, ["late"], ["month-end"])
+    assert by_name(report)["other"]["step"] == "done"
+    assert 29.9 < (report["deadline-ms"] - report["started-ms"]) / 86400e3 < 30.1
+    past = lake.changed(warehouse=f"{lake.warehouse}@month-end")
+    assert ids_of(lake, "t") == list(range(30)) and ids_of(past, "t")[-1] == PERSON
+
+    said = lake.admin.tarn("erase", "finish", report["id"], "--yes", with_notes=True)
+    assert "ns.t: 3 snapshots; tag late; point month-end" in said, said
+    assert holders(lake) == [] and set(lake.table("t").refs()) == {"main", "early"}
+    assert ids_of(lake, "t", first) == list(range(10)) and ids_of(past, "other") == [1, 2]
+    with refused(f"the erasure {report['id']} has removed"):
+        past.call("GET", f"/v1/{past.warehouse}/namespaces/ns/tables/t")
+
+
+def test_copies_and_moves():
+    lake, other = fresh(), fresh()
+    planted(lake)
+    lake.admin.tarn("table", "copy", "ns.t", "--to", other.warehouse)
+    lake.admin.tarn("point", "create", "before")
+    report = erase(lake, "ns.t")
+    assert [each["role"] for each in report["tables"]] == ["table", "copy"]
+    assert ids_of(other, "t") == list(range(30))
+    lake.table("t").append(people(30))
+    lake.admin.tarn("table", "copy", "ns.t", "--to", other.warehouse)
+    assert ids_of(other, "t") == list(range(31)), "it is still a copy"
+
+    lake.admin.tarn("table", "copy", "ns.t", "ns.revived", "--warehouse",
+                    f"{lake.warehouse}@before", "--to", lake.warehouse)
+    until(lambda: PERSON not in ids_of(lake, "revived"), "the rows are erased again")
+    lake.admin.tarn("table", "move", "ns.t", "--location", f"{lake.root}/elsewhere")
+    lake.admin.tarn("erase", "finish", report["id"], "--yes")
+    assert holders(lake) == [] and holders(other) == []
+    assert ids_of(lake, "t") == ids_of(other, "t") == list(range(31))
+
+
+def test_dropped_tables_and_orphans():
+    lake = fresh()
+    for name in "gone", "back", "t":
+        planted(lake, name)
+    lake.create("unrelated", {}).append(lake.create("x", {}).scan().to_arrow())
+    files.write_parquet(f"{lake.folder('gone')}/data/failed.parquet", people(PERSON))
+    files.write_parquet(f"{lake.folder('t')}/data/failed.parquet", people(PERSON))
+    files.write(f"{lake.folder('t')}/data/torn.parquet", b"PAR1" + MARKER.encode())
+    innocent = files.write_parquet(f"{lake.folder('t')}/data/slow.parquet", people(99))
+    for name in "gone", "back", "unrelated":
+        lake.catalog.drop_table(("ns", name))
+    lake.admin.tarn("point", "create", "later")
+
+    report = erase(lake, "ns")
+    assert {name: each["is-dropped"] for name, each in by_name(report).items()} == \
+        {"gone": True, "back": True, "t": False}
+    dropped = {each["name"]: each["id"] for each in lake.admin.json("undrop", "list")}
+    lake.admin.tarn("undrop", "restore", dropped["ns.back"])
+    until(lambda: ids_of(lake, "back") == list(range(30)), "the rows are erased again")
+    lake.admin.tarn("erase", "finish", report["id"], "--yes")
+    assert holders(lake) == [] and files.exists(innocent)
+    assert [each["name"] for each in lake.admin.json("undrop", "list")] == ["ns.unrelated"]
+
+
+def test_a_delta_log_with_change_files():
+    lake = fresh()
+    folder = lake.by_path("d", people(*range(30), PERSON), {"delta.enableChangeDataFeed": "true"})
+    write_at(folder, people(100 + PERSON, PERSON), mode="append")
+    delta_at(folder).delete("id = 4811")
+    delta_at(folder).update({"id": "4712"}, predicate=f"id = {PERSON}")
+    delta_at(folder).create_checkpoint()
+    lake.register("d")
+    assert "follows a log" in lake.admin.tarn("erase", "ns.d", "--where", WHERE, "--yes", code=1)
+    lake.tarn("table", "adopt", "ns.d")
+    planted(lake, "shared", SHARED)
+    deltalake.write_deltalake(lake.delta("shared"), people(PERSON, 30), mode="append")
+    assert any("_change_data" in each for each in holders(lake)), files.below(folder)
+    assert any("_delta_log" in each for each in holders(lake))
+    before = lake.delta("d").version()
+    report = erase(lake, "ns")
+    feed = pa.table(lake.delta("d").load_cdf(starting_version=before + 1).read_all())
+    assert [(each["id"], each["_change_type"]) for each in feed.to_pylist()] == \
+        [(4712, "delete")] * 2
+    lake.admin.tarn("erase", "finish", report["id"], "--yes")
+    assert holders(lake) == []
+    assert sorted(lake.as_delta("d")["id"].to_pylist()) == list(range(30))
+    lake.append("shared", people(31))
+    assert sorted(lake.as_delta("shared")["id"].to_pylist()) == ids_of(lake, "shared") == \
+        list(range(32))
+
+
+def test_a_pipeline_with_a_key_and_its_rejected_table():
+    lake, broker = fresh(), Broker(runner.scratch("tarn-kafka-"))
+    broker.start()
+    pipelines = f"/management/v1/warehouse/{lake.warehouse}/pipelines"
+    try:
+        topic = broker.create_topic(lake.warehouse)
+        lake.create("t", {}, people(1).schema)
+        lake.admin.call("POST", pipelines, {
+            "name": "feed", "brokers": broker.address, "topics": [topic], "namespace": ["ns"],
+            "table": "t", "key": ["id"], "on-reject": "table", "on-doubt": "report",
+            "freshness-ms": 1000})
+
+        def feed(*messages):
+            broker.produce(topic, messages)
+            feed.count += len(messages)
+            until(lambda: sum(max(each["next"], 0) for each in lake.admin.call(
+                "GET", f"{pipelines}/feed")["partitions"]) == feed.count, "all is committed")
+
+        feed.count = 0
+        feed(*map(json.dumps, people(*range(30), PERSON).to_pylist()),
+             f'{{"id": {PERSON}, "email": "{MARKER}"', f'{{"id": 1{PERSON}, "size": {PERSON}')
+        report = erase(lake, "ns.t", "--now", where=f"id = {PERSON}")
+        assert by_name(report)["feed_rejected"]["erased-rows"] == 1 and holders(lake) == []
+        assert len(lake.as_iceberg("feed_rejected")) == 1
+        feed(json.dumps({"id": 29, "email": "new"}))
+        assert sql(lake, "SELECT count(*), max(email) FILTER (id = 29) FROM lake.ns.t") == \
+            [(30, "new")]
+        lake.admin.call("DELETE", f"{pipelines}/feed")
+    finally:
+        broker.kill()
+
+
+def test_a_table_that_keeps_its_files_is_overdue():
+    lake = fresh()
+    planted(lake, properties={"gc.enabled": "false"})
+    report = erase(lake, "ns.t", "--within", "2s")
+
+    def conditions():
+        return {(each["fault"], each["subject"])
+                for each in lake.admin.call("GET", "/management/v1/conditions")["conditions"]}
+
+    wanted = ("erasure-overdue", f"{lake.warehouse}/{report['id']}")
+    until(lambda: wanted in conditions(), "the erasure is overdue")
+    assert "gc.enabled=false" in by_name(status(lake, report))["t"]["problem"]
+    lake.set("t", {"gc.enabled": "true"})
+    until_complete(lake, report)
+    assert holders(lake) == []
+    until(lambda: wanted not in conditions(), "the condition ends")
