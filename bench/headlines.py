@@ -209,6 +209,10 @@ HEADLINES: dict[str, tuple[str, str, str, Form]] = {
         ("ducklake", "goals", "lookup_ratio", SPEED),
     "Those inserts, compared with DuckLake": ("ducklake", "goals", "insert_ratio", SPEED),
     "The client's share of such an insert": ("ducklake", "goals", "insert_client_share", PLAIN),
+    "Erasing one key from 1,000 files by CPU time, compared with Spark":
+        ("erase", "goals", "cpu_ratio_spark", SPEED),
+    "Share of the table that this erasure rewrites": ("erase", "goals", "rewritten_share", PLAIN),
+    "Peak memory during that erasure (MiB)": ("erase", "goals", "peak_mib", PLAIN),
     "A commit's work in instructions, compared with no history":
         ("points", "goals", "commit_overhead", AMOUNT),
     "State that history adds per commit (bytes)": ("points", "goals", "bytes_per_commit", PLAIN),
