@@ -4,6 +4,7 @@
 import pathlib
 
 import files
+from both import SHARED
 from planted import (MARKER, PERSON, WHERE, audited, by_name, erase, fresh, holders, ids_of,
                      people, planted, status, until_complete)
 from waiting import until
@@ -36,6 +37,22 @@ def test_erased_rows_do_not_come_back():
     assert status(lake, report)["state"] == "cancelled"
     lake.admin.tarn("table", "rollback", "ns.t", last)
     assert ids_of(lake, "t") == [*range(30), PERSON]
+
+
+def test_a_restore_by_a_delta_client_is_erased_again():
+    lake = fresh()
+    lake.create("t", SHARED, people(1).schema)
+    added = lake.add_action("t", people(*range(30), PERSON))
+    lake.call("POST", lake.route("t"), lake.stage("t", added))
+    report = erase(lake, "ns.t")
+    (rewritten,) = lake.delta("t").file_uris()
+    removed = {"remove": {"path": rewritten.partition(".ns.t/")[2], "dataChange": True}}
+    lake.call("POST", lake.route("t"),
+              lake.stage("t", removed, added, info={"operation": "RESTORE"}))
+    until(lambda: by_name(status(lake, report))["t"]["erased-rows"] == 2, "it was erased again")
+    assert sorted(lake.as_delta("t")["id"].to_pylist()) == ids_of(lake, "t") == list(range(30))
+    lake.admin.tarn("erase", "finish", report["id"], "--yes")
+    assert holders(lake) == []
 
 
 def test_later_rows_are_not_erased_unasked():

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which rows go, and which files are written again."""
 
-import json
 import threading
 
 import files
@@ -10,8 +9,10 @@ import pyarrow.parquet as pq
 from planted import (MARKER, PERSON, WHERE, by_name, erase, fresh, holders, ids_of, people, planted,
                      sql, status, until_complete)
 from pyiceberg.exceptions import CommitFailedException
+from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.transforms import IdentityTransform
-from tables import write_equality_delete
+from pyiceberg.typedef import Record
+from tables import commit_deletes, write_equality_delete
 from waiting import until
 
 
@@ -61,6 +62,23 @@ def test_keys_in_equality_delete_files():
     stored = [name for name in files.below(lake.folder("t")) if name.endswith(".parquet")]
     assert len(before.intersection(stored)) == 2
     assert all(PERSON not in pq.read_table(files.opened(name))["id"].to_pylist() for name in stored)
+
+
+def test_position_deletes_with_rows_are_named():
+    lake = fresh()
+    table = planted(lake)
+    ids = {"file_path": 2147483546, "pos": 2147483545}
+    deletes = pa.table({"file_path": lake.data_files("t")[:1], "pos": [0]}, pa.schema([
+        pa.field(name, kind, False, {"PARQUET:field_id": str(ids[name])})
+        for name, kind in (("file_path", pa.string()), ("pos", pa.int64()))]))
+    for name, metrics in ("plain", {}), ("with-rows", {"value_counts": {2: 1}}):
+        path = files.write_parquet(f"{table.location()}/data/{name}.parquet", deletes)
+        commit_deletes(table.refresh(), DataFile.from_args(
+            content=DataFileContent.POSITION_DELETES, file_path=path, partition=Record(),
+            file_format=FileFormat.PARQUET, record_count=1, file_size_in_bytes=files.size(path),
+            spec_id=0, **metrics))
+        plan = lake.admin.json("erase", "ns.t", "--where", WHERE, "--dry-run")
+        assert any("store whole rows" in each for each in plan["not-reached"]) == bool(metrics)
 
 
 def test_bounds_of_a_file_that_is_gone():

@@ -256,6 +256,7 @@ static void write_result(const struct erase *self, const struct pass *pass)
                    {"listed-files", self->listed_files},
                    {"read-files", self->read_files},
                    {"outside-files", self->outside_files},
+                   {"position-files", self->position_files},
                    {"other-files", self->other_files},
                    {"shared-folders", !json_bool_or(self->order, "is-alone", false)},
                    {"partition-columns", count_partition_columns(self)},

@@ -55,6 +55,7 @@ struct erase {
     struct name_set described;   /* likewise manifests, their lists and statistics */
 
     uint64_t files, unread_files, outside_files; /* of snapshots, with the rows */
+    uint64_t position_files; /* entries of position delete files whose rows may match */
     uint64_t read_files, listed_files;
     uint64_t stray_files, opaque_files, other_files;
     struct buf strays;    /* as erased_name_write gives them */

@@ -155,6 +155,14 @@ static status may_match(struct survey *survey, const struct walk_step *step,
     return OK;
 }
 
+/* A position delete file may store the deleted rows too, and then has metrics of their columns. */
+static bool stores_rows(const struct erase_filter *filter, const struct manifest_entry *entry)
+{
+    struct scan_metric metric = {.id = filter->columns[0]->id};
+    scan_metrics_read(entry, &metric, 1);
+    return metric.has_values || metric.has_lower;
+}
+
 static status take_file(struct snapshot_walk *walk, const struct walk_step *step,
                         const struct manifest_entry *entry)
 {
@@ -172,9 +180,11 @@ static status take_file(struct snapshot_walk *walk, const struct walk_step *step
         sum->all_rows += (uint64_t)entry->record_count;
         sum->all_bytes += (uint64_t)entry->size_bytes;
     }
-    if (entry->content != MANIFEST_FILE_POSITION_DELETES)
+    const bool has_positions = entry->content == MANIFEST_FILE_POSITION_DELETES;
+    if (!has_positions || stores_rows(&self->filter, entry))
         TRY(may_match(survey, step, entry, walk->diag, &spec, &may));
-    if (!may)
+    self->position_files += may && has_positions && !listed.is_deleted;
+    if (!may || has_positions)
         return OK;
     listed.is_in_bounds = erase_filter_is_in_bounds(&self->filter, entry);
     const struct erase_verdict *known = hash_table_find(&self->verdicts, id_of(entry->path));

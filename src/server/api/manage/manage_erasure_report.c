@@ -168,6 +168,10 @@ static status add_limits(struct catalog_context *context, const struct erasure_i
     } limits[] = {
         {"outside-files",
          "has the rows in files outside its own folders, which tarn never deletes"},
+        {"position-files",
+         "has position delete files that store whole rows, which tarn does not rewrite. Run "
+         "Spark's "
+         "rewrite_position_delete_files with rewrite-all, and expire the older snapshots"},
         {"other-files", "has files of unknown formats in its folder, which were not searched"},
         {"shared-folders", "shares its folder with another table, so only the files of its "
                            "snapshots were searched"},

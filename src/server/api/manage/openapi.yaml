@@ -2612,7 +2612,7 @@ components:
       "type": "object"
       description: "What a worker has found in its last search of the table."
       additionalProperties: true
-      required: ["rows", "table-rows", "table-bytes", "files", "unread-files", "stray-files", "opaque-files", "listed-files", "read-files", "outside-files", "other-files", "shared-folders", "partition-columns", "branches"]
+      required: ["rows", "table-rows", "table-bytes", "files", "unread-files", "stray-files", "opaque-files", "listed-files", "read-files", "outside-files", "position-files", "other-files", "shared-folders", "partition-columns", "branches"]
       properties:
         "rows": {"type": "integer", "format": "int64", "description": "So many matching rows are in the data files of main, including those that are only marked as deleted."}
         table-rows: {"type": "integer", "format": "int64", "description": "They describe all data files of main."}
@@ -2624,6 +2624,7 @@ components:
         listed-files: {"type": "integer", "format": "int64", "description": "So many files are in the table's folders, and so many had to be read because no bounds ruled them out."}
         read-files: {"type": "integer", "format": "int64", "description": "So many files are in the table's folders, and so many had to be read because no bounds ruled them out."}
         outside-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        position-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         other-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         shared-folders: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         partition-columns: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}

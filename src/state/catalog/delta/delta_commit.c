@@ -8,6 +8,7 @@
  * C3  The updates of a step are tarn's own, and need no privilege.
  */
 #include "state/catalog/delta/delta_internal.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/protection.h"
 
@@ -146,6 +147,9 @@ static status begin_client_commit(struct table_edit *edit, bool *out_skips, bool
         edit->changed = true;
         if (step->prepared.changes_types)
             TRY(delta__check_no_branch(edit));
+        if (step->prepared.has_restore)
+            TRY(erasure_repeat(context,
+                               (struct erasure_place){edit->place->warehouse.id, edit->id}));
         return apply_own(edit, step->prepared.updates);
     }
     TRY(describe_log(edit, step));

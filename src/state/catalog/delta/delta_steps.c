@@ -72,6 +72,7 @@ static status take_draft(const struct catalog_delta_job *job, struct delta_draft
     TRY(buf_finish(body, "a commit", job->diag));
     made->state = draft->state;
     made->changes_types = draft->base.changes_types;
+    made->has_restore = draft->has_restore;
     made->updates = buf_view(&draft->base.own_updates);
     job->step->prepared = *made;
     return json_parse_document(job->arena, buf_view(body), job->diag, job->body);

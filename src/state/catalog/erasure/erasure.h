@@ -119,6 +119,8 @@ status erasure_due_items(struct catalog_context *context, uint64_t until_ms, str
 status erasure_ids_of(struct catalog_context *context, struct erasure_place place, struct buf *out);
 /* Has the leader look at the table's open items at once. */
 status erasure_wake(struct catalog_context *context, struct erasure_place place);
+/* Erases the table's rows again, after a commit that may have put its old files back. */
+status erasure_repeat(struct catalog_context *context, struct erasure_place place);
 
 /* --- mark.c --- */
 

@@ -343,7 +343,7 @@ status erasure_ids_of(struct catalog_context *context, struct erasure_place plac
     return buf_finish(out, "the erasures of a table", context->diag);
 }
 
-status erasure_wake(struct catalog_context *context, struct erasure_place place)
+static status wake(struct catalog_context *context, struct erasure_place place, bool repeats)
 {
     struct buf ids = rows__buf(context);
     TRY(erasure_ids_of(context, place, &ids));
@@ -352,9 +352,23 @@ status erasure_wake(struct catalog_context *context, struct erasure_place place)
         struct erasure_item item;
         TRY(erasure_item_get(context, counted.id, place, &item));
         item.next_ms = 0;
+        if (repeats && item.step >= ERASURE_ERASE && !item.is_blind) {
+            item.step = ERASURE_ERASE;
+            item.task = 0; /* Its result would be about the version before. */
+        }
         TRY(erasure_item_put(context, &counted, &item));
     }
     return OK;
+}
+
+status erasure_wake(struct catalog_context *context, struct erasure_place place)
+{
+    return wake(context, place, false);
+}
+
+status erasure_repeat(struct catalog_context *context, struct erasure_place place)
+{
+    return wake(context, place, true);
 }
 
 status erasure__join(struct catalog_context *context, const struct erased_entry *entry,

@@ -28,6 +28,7 @@ struct delta_prepared {
     uint64_t size_bytes;
     struct str updates; /* that the table needs besides, as a list (settings.h) */
     bool changes_types; /* of a Delta client's commit, as in struct foreign_draft */
+    bool has_restore;   /* likewise, as in struct delta_draft */
 };
 
 /* ILLEGAL_ARGUMENT: Delta's readers would misread the table, and the message says why.

@@ -193,6 +193,7 @@ static status take_commit(struct commit *commit, const struct delta_segment *seg
     TRY(read_actions(commit, ~0U, note_action));
     state->version = segment->version;
     state->timestamp_ms = commit->info.timestamp_ms;
+    draft->has_restore |= commit->info.is_restore;
     if (draft->base.is_checked)
         TRY(delta_check_commit(draft, &commit->before, &commit->info));
     if (commit->info.definition_count > 0) {

@@ -12,6 +12,7 @@
 struct delta_draft {
     struct foreign_draft base;
     struct delta_state state;
+    bool has_restore; /* One of its commits is a RESTORE. */
 };
 
 /* Continues `table`, whose log has `state`. */
