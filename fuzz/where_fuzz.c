@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct scan_expr *expr = NULL;
     arena_init(&arena, allocator_heap(), 256 << 20);
     struct scan_binder binder = {
-        .arena = &arena, .schema = read_schema(&arena), .plain_times = true, .diag = &diag};
+        .arena = &arena, .schema = read_schema(&arena), .is_typed_in = true, .diag = &diag};
     status parsed = scan_where_parse(&arena, (struct str){(const char *)data, size}, &diag, &json);
     if (is_ok(parsed)) {
         /* What it makes is an expression: only columns and types can be wrong. */

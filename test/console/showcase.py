@@ -18,6 +18,7 @@ sys.path.append(str(pathlib.Path(__file__).parents[1] / "login"))
 from provider import Provider
 
 MANAGE = "/management/v1"
+QUIET = ("--worker", "off", "--maintenance", "off", "--audit.readers-every", "1d")
 # Each would show if it were read as markup, by a shell, or as a flag.
 TAGS = "<img src=x onerror=alert(1)><b>"
 MARKUP = TAGS + "\"'&amp;"
@@ -90,7 +91,7 @@ def single(group: Group, *flags: str) -> Node:
     node: Node = group.node("n1")
     node.drop("--node-name")
     node.drop("--peer-listen")
-    node.extra = ["--worker", "off", "--maintenance", "off", *flags]
+    node.extra = [*QUIET, *flags]
     node.start()
     node.until_ready()
     return node
@@ -106,7 +107,7 @@ def guarded(group: Group, *flags: str) -> Client:
     """The administrator of a catalog with access control, in the setup of this run."""
     if not PRODUCTION:
         return administrator(single(group, *flags))
-    world = group.at_end.enter_context(World("--worker", "off", "--maintenance", "off", *flags))
+    world = group.at_end.enter_context(World(*QUIET, *flags))
     return Client(Follower(world), world.admin_token)
 
 

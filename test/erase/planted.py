@@ -40,15 +40,15 @@ def ids_of(lake, name, snapshot=None):
     return sorted(lake.as_iceberg(name, snapshot)["id"].to_pylist())
 
 
-def has_marker(read, name):
+def has_marker(name):
     try:
-        return scanner.has(read(name), MARKER)
+        return scanner.has(files.read(name), MARKER)
     except FileNotFoundError:  # It was deleted after the listing.
         return False
 
 
 def holders(lake):
-    return [name for name in files.below(lake.root) if has_marker(files.read, name)]
+    return [name for name in files.below(lake.root) if has_marker(name)]
 
 
 def erase(lake, *words, where=WHERE, **options):

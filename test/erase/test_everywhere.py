@@ -7,23 +7,10 @@ import deltalake
 import runner
 from both import SHARED
 from broker import Broker
-from planted import (MARKER, PERSON, by_name, erase, has_marker, ids_of, people, sql,
-                     until_complete)
+from planted import MARKER, PERSON, by_name, erase, ids_of, people, sql, until_complete
 from regions import fresh
 from session import Spark
 from waiting import until
-
-
-def holders(region):
-    client = region.world.store.client
-
-    def read(key):
-        try:
-            return client.get_object(Bucket=region.bucket, Key=key)["Body"].read()
-        except client.exceptions.NoSuchKey:
-            raise FileNotFoundError(key) from None
-
-    return [key for key in region.objects() if has_marker(read, key)]
 
 
 def plant_by_pipeline(source):
@@ -66,13 +53,14 @@ def test_no_object_of_either_bucket_has_the_marker():
     standby.must_equal(source)
     names = ("by_spark", "by_duckdb", "by_deltalake", "by_pipeline")
     for name in (*names, "feed_rejected"):
-        assert all(any(f"/{name}-" in key for key in holders(each)) for each in (source, standby))
+        for region in source, standby:
+            assert any(f"/{name}-" in key for key in region.holders(MARKER))
 
     report = erase(source, "ns", "--now")
-    assert holders(source) == []
+    assert source.holders(MARKER) == []
     standby.catch_up()
     assert by_name(until_complete(standby, report)).keys() == {*names, "feed_rejected"}
-    assert holders(standby) == []
+    assert standby.holders(MARKER) == []
     for region in source, standby:
         for name in names:
             assert sql(region, f"SELECT count(*), sum(id) FROM lake.ns.{name}") == [(30, 435)]

@@ -7,12 +7,13 @@ import deltalake
 import files
 import pyarrow as pa
 import runner
-from both import SHARED, delta_at, write_at
+from both import SHARED, Formats, delta_at, write_at
 from broker import Broker
 from lake import refused
 from planted import (MARKER, PERSON, WHERE, by_name, erase, fresh, holders, ids_of, people, planted,
                      sql, status, until_complete)
 from waiting import until
+from world import World
 
 
 def test_a_point_loses_only_the_affected_table():
@@ -162,3 +163,67 @@ def test_a_table_that_keeps_its_files_is_overdue():
     until_complete(lake, report)
     assert holders(lake) == []
     until(lambda: wanted not in conditions(), "the condition ends")
+
+
+def test_files_outside_the_location():
+    """Vended credentials do not reach them, so this needs a node without access control."""
+    with Formats(World("--maintenance", "off", is_production=False)) as lake:
+        lake.catalog.create_namespace("ns")
+        erase_outside(lake)
+
+
+def test_a_data_folder_that_no_worker_may_list():
+    lake = fresh()
+    lake.create("t", {"write.data.path": f"{lake.root}/beside"}, people(1).schema)
+    report = erase(lake, "ns.t", "--now", "--force")
+    assert (report["state"], report["exceptions"]) == ("complete", lake.world.is_production)
+
+
+def erase_outside(lake):
+    for name in "abc":
+        planted(lake, name, {"write.data.path": f"{lake.root}/data-of-{name}"})
+    lake.table("b").delete(f"id = {PERSON}")
+    lake.admin.tarn("table", "expire", "ns.b", "--older-than", "1ms", "--below-window", "--yes")
+    lake.catalog.purge_table("ns.b")
+    assert erase(lake, "ns", "--now")["exceptions"] == 0 and holders(lake) == []
+
+    orphan = files.write_parquet(f"{lake.root}/data-of-a/orphan.parquet", people(PERSON))
+    added = files.write_parquet(f"{lake.root}/elsewhere/added.parquet", people(40, PERSON))
+    lake.table("c").add_files([added])
+    report = status(lake, erase(lake, "ns", "--now"))
+    assert sorted(holders(lake)) == sorted([orphan, added]) and report["exceptions"] == 2
+    assert "ns.a has the rows in unreferenced files" in report["not-reached"][0]
+    assert "ns.c has the rows in files outside" in report["not-reached"][1]
+    assert "except for" in lake.admin.tarn("erase", "status", report["id"])
+
+
+def test_tables_that_have_had_the_name():
+    lake = fresh()
+    lake.catalog.create_namespace("b")
+    for name in "t", "moved", "left", "alive":
+        planted(lake, name)
+    lake.admin.tarn("point", "create", "before")
+    for name, other in ("t", "ns.backup"), ("left", "b.left"), ("alive", "b.alive"):
+        lake.catalog.rename_table(f"ns.{name}", other)
+    lake.catalog.drop_table("ns.backup")
+    lake.catalog.drop_table("b.left")
+    planted(lake)
+    lake.admin.tarn("table", "move", "ns.moved", "b.new")
+    assert by_name(erase(lake, "ns.t", "--now")).keys() == {"t", "backup"}
+    assert by_name(erase(lake, "b.new", "--now")).keys() == {"new", "moved"}
+    report = erase(lake, "ns", "--now", "--force")
+    assert by_name(report).keys() == {"t", "left"}
+    assert any("b.alive has had a name" in each for each in report["not-reached"])
+    assert holders(lake) and all("/alive-" in each for each in holders(lake))
+
+
+def test_only_the_unreferenced_manifests_with_the_rows_go():
+    lake = fresh()
+    planted(lake)
+    other = lake.create("other", {}, people(1).schema)
+    running, failed = other.transaction(), other.transaction()
+    running.append(people(1, 2))
+    failed.append(people(3, PERSON))
+    erase(lake, "ns", "--now")
+    running.commit_transaction()
+    assert holders(lake) == [] and ids_of(lake, "other") == [1, 2]

@@ -12,7 +12,8 @@ from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.typedef import Record
-from tables import commit_deletes, write_equality_delete
+from pyiceberg.types import NestedField, StringType, StructType
+from tables import append_orc, commit_deletes, write_equality_delete
 from waiting import until
 
 
@@ -159,3 +160,50 @@ def test_a_filter_from_a_file_with_many_keys():
     files.write(path, f"id IN ({keys})\r\n".encode("utf-16"))
     plan = lake.admin.json("erase", "ns.t", "--where", f"@{path}", "--dry-run")
     assert by_name(plan)["t"]["found"]["rows"] == 1
+
+
+def test_dropped_columns_are_searched():
+    lake = fresh()
+    for name in "dropped", "again", "swapped":
+        planted(lake, name)
+    nested = pa.table({"id": [1, 2], "who": [{"home": {"email": each}, "age": 1}
+                                             for each in (MARKER, "other")]})
+    lake.create("nested", {}, nested.schema).append(nested)
+    lake.table("nested").update_schema().delete_column("who.home").commit()
+    lake.table("nested").update_schema().add_column(
+        ("who", "home"), StructType(NestedField(1, "email", StringType()))).commit()
+    for name in "dropped", "again":
+        lake.table(name).update_schema().delete_column("email").commit()
+    lake.table("swapped").update_schema().rename_column("email", "referrer").commit()
+    for name in "again", "swapped":
+        lake.table(name).update_schema().add_column("email", StringType()).commit()
+    lake.table("again").append(people(40, PERSON))
+
+    plan = lake.admin.json("erase", "ns.again", "--where", "email IS NULL", "--dry-run")
+    assert "once had other columns" in plan["not-reached"][0]
+    erase(lake, "ns.nested", "--now", where=f"who.home.email = '{MARKER}'")
+    erase(lake, "ns", "--now")
+    assert holders(lake) and all("/swapped-" in each for each in holders(lake))
+    assert [ids_of(lake, name) for name in ("dropped", "again", "nested")] == \
+        [list(range(30)), [*range(30), 40], [2]]
+
+
+def test_one_filter_for_a_number_and_a_text():
+    lake = fresh()
+    planted(lake)
+    rows = pa.table({"id": ["1", str(PERSON)], "email": ["other", MARKER]})
+    lake.create("text", {}, rows.schema).append(rows)
+    plan = lake.admin.json("erase", "ns", "--where", f"id = {PERSON}", "--dry-run")
+    assert "ns.text has the filter's columns with other types" in plan["not-reached"][0]
+    assert erase(lake, "ns", "--now", where=f"id IN ('{PERSON}')")["exceptions"] == 0
+    assert holders(lake) == []
+
+
+def test_the_plan_warns_of_files_that_cannot_be_rewritten():
+    lake = fresh()
+    rows = people(1, PERSON).append_column("code", pa.array([b"ab", b"cd"], pa.binary(2)))
+    lake.create("fixed", {}, rows.schema).append(rows)
+    append_orc(lake.create("orc", {}, people(1).schema), people(1, PERSON))
+    for name, words in ("fixed", "has the type fixed[2]"), ("orc", "is not Parquet"):
+        said = lake.admin.tarn("erase", f"ns.{name}", "--where", WHERE, "--yes", code=1)
+        assert words in said and "with an engine" in said

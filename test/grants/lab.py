@@ -202,8 +202,8 @@ class Lab:
 
     def start(self, *flags: str) -> Node:
         """A node whose access control is not initialized."""
-        world = World("--maintenance", "off", "--drain-wait", "1ms", "--log-format", "json", *flags,
-                      is_production=False, has_root=False,
+        world = World("--maintenance", "off", "--drain-wait", "1ms", "--log-format", "json",
+                      "--audit.readers-every", "1d", *flags, is_production=False, has_root=False,
                       folder=tempfile.mkdtemp(prefix="world-", dir=self.folder))
         self.stack.callback(world.stop)
         self.node = world.nodes[0]

@@ -53,7 +53,8 @@ class Trio:
     def __init__(self, lab: Lab, *flags: str) -> None:
         self.group = cluster.Group(lab.binary, str(lab.folder))
         lab.stack.callback(self.group.close)
-        self.nodes = self.group.three(["--maintenance", "off", *flags])
+        self.nodes = self.group.three(["--maintenance", "off", "--audit.readers-every", "1d",
+                                       *flags])
         first = self.group.followers()[0]
         self.admin = initialize(first.api, first.data, kind=Patient)
         for node in self.nodes:

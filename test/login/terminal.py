@@ -51,7 +51,8 @@ class Terminal:
     def serve(self, flags: str = "", data: str = "data") -> None:
         """Starts a node, and names it in TARN_URI."""
         node = Node(self.binary, self.folder / data, log=self.folder / f"{data}.err", arguments=[
-            "--threads", "1", "--worker", "off", "--maintenance", "off", *shlex.split(flags)])
+            "--threads", "1", "--worker", "off", "--maintenance", "off",
+            "--audit.readers-every", "1d", *shlex.split(flags)])
         node.directory, node.environment = self.folder, dict(self.environment)
         node.own_session = False
         self.at_end.callback(stop_all, [node])

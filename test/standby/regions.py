@@ -3,12 +3,14 @@
 
 import atexit
 import concurrent.futures
+import contextlib
 import functools
 import itertools
 
 import engines
 import minio
 import runner
+import scanner
 from both import Formats, ids
 from link import Link
 from waiting import until
@@ -31,6 +33,15 @@ class Region(Formats):
         """An answer without credentials names no store, and PyIceberg would then ask Amazon."""
         return engines.pyiceberg_catalog(self.uri, self.warehouse, token=self.token, **{
             "s3.endpoint": self.world.store.uri, "s3.region": minio.REGION})
+
+    def holders(self, marker):
+        """The objects that have the text, however it is encoded."""
+        client, found = self.world.store.client, []
+        for key in self.objects():
+            with contextlib.suppress(client.exceptions.NoSuchKey):  # deleted since the listing
+                data = client.get_object(Bucket=self.bucket, Key=key)["Body"].read()
+                found += [key] * scanner.has(data, marker)
+        return found
 
     def rest(self, method, path, body=None):
         return self.call(method, f"/v1/{self.warehouse}/{path}", body)

@@ -2,7 +2,6 @@
 """Erased rows leave a standby too, and no failback brings them back."""
 
 import pyarrow as pa
-import scanner
 from both import ON
 from regions import fresh, link_to
 from waiting import until
@@ -17,13 +16,6 @@ def plant(region, name, properties):
         table.append(pa.table({"id": [id_, id_ + 10], "name": [value, "other"]}))
 
 
-def holders(region):
-    def read(key):
-        return region.world.store.client.get_object(Bucket=region.bucket, Key=key)["Body"].read()
-
-    return [key for key in region.objects() if scanner.has(read(key), MARKER)]
-
-
 def test_the_standby_keeps_the_deadline():
     source, standby = fresh()
     for name, properties in ("t", {}), ("delta", ON), ("dropped", {}):
@@ -33,13 +25,13 @@ def test_the_standby_keeps_the_deadline():
     standby.must_equal(source)
     source.catalog.drop_table("ns.dropped")
     standby.must_equal(source)
-    assert len(holders(standby)) >= 6
+    assert len(standby.holders(MARKER)) >= 6
 
     id_ = source.admin.json(*ERASE, "--now")["id"]
     until(lambda: [(each["id"], each["state"]) for each in standby.admin.json("erase", "status")]
           == [(id_, "complete")] and len(standby.admin.json("erase", "status", id_)["tables"]) == 3,
           "the standby has finished")
-    assert holders(source) == [] and holders(standby) == []
+    assert source.holders(MARKER) == [] and standby.holders(MARKER) == []
     standby.must_equal(source)
     assert standby.ids("t") == [1, 3, 11, 12, 13]
 
@@ -59,4 +51,4 @@ def test_a_failback_does_not_bring_the_rows_back():
     standby.table("t").append(pa.table({"id": [4], "name": ["d"]}))
     until(lambda: source.shown()["state"] == "following" and
           source.ids("t") == [1, 3, 4, 11, 12, 13], "the old source follows")
-    until(lambda: holders(source) == [], "the old source has lost the rows")
+    until(lambda: source.holders(MARKER) == [], "the old source has lost the rows")

@@ -6,6 +6,8 @@
 
 #include <inttypes.h>
 
+enum { LOSSES_SHOWN = 20 };
+
 struct str erase_table_name(struct cli *cli, const struct json *table, const char *home)
 {
     const struct str warehouse = json_text(table, "warehouse");
@@ -75,7 +77,7 @@ static struct str places_of(struct cli *cli, const struct json *table)
 void erase_print_losses(struct cli *cli, const struct json *report, const char *home)
 {
     const struct json *table = NULL;
-    bool is_first = true;
+    size_t count = 0;
     for (struct json_iter iter = json_iter(json_get(report, "tables"));
          json_next(&iter, NULL, &table);) {
         struct buf list;
@@ -83,16 +85,21 @@ void erase_print_losses(struct cli *cli, const struct json *report, const char *
         add_losses(&list, table);
         if (list.size == 0)
             continue;
-        if (is_first)
-            (void)fputs("This is given up at once, and cannot be restored. A point loses only "
-                        "these tables:\n",
-                        cli->err);
-        is_first = false;
+        if (count++ == 0)
+            (void)fputs("This is given up at once, and cannot be restored:\n", cli->err);
+        if (count > LOSSES_SHOWN)
+            continue;
         print_safe(cli->err, arena_printf(cli->arena, "  %.*s: %.*s",
                                           STR_ARG(erase_table_name(cli, table, home)),
                                           STR_ARG(buf_view(&list))));
         (void)fputc('\n', cli->err);
     }
+    if (count > LOSSES_SHOWN)
+        (void)fprintf(cli->err, "  and the like in %zu more tables\n", count - LOSSES_SHOWN);
+    if (count > 0)
+        (void)fputs("Points keep their other tables. Queries and writes that are running on these "
+                    "may fail.\n",
+                    cli->err);
 }
 
 /* --- the report --- */
@@ -179,8 +186,11 @@ static struct str headline(struct cli *cli, const struct json *report)
                             id, STR_ARG(print_time(cli, report, "due-ms")),
                             STR_ARG(print_time(cli, report, "deadline-ms")));
     if (str_is(state, "complete"))
-        return arena_printf(cli->arena, "The erasure %" PRIu64 " has been complete since %.*s.", id,
-                            STR_ARG(print_time(cli, report, "ended-ms")));
+        return arena_printf(cli->arena, "The erasure %" PRIu64 " has been complete since %.*s%s.",
+                            id, STR_ARG(print_time(cli, report, "ended-ms")),
+                            json_u64_or(report, "exceptions", 0) > 0
+                                ? ", except for the tables that are named as out of reach below"
+                                : "");
     return arena_printf(cli->arena, "The erasure %" PRIu64 " was cancelled, and has no proof.", id);
 }
 

@@ -123,6 +123,7 @@ static int wait_until(struct erasing *self, enum goal goal)
 {
     struct cli *cli = self->cli;
     uint64_t waited_ms = 0;
+    uint64_t idle_ms = 0;
     bool has_told = false;
     for (;;) {
         size_t count = 0;
@@ -131,7 +132,7 @@ static int wait_until(struct erasing *self, enum goal goal)
         show_progress(self, table, count);
         if (exit_code != CLI_OK || table == NULL || cli->is_interrupted)
             return exit_code;
-        if (!has_told && waited_ms > PATIENCE_MS && waits_for_worker(self->report)) {
+        if (!has_told && idle_ms > PATIENCE_MS) {
             (void)fputs("note: the erasure waits for a worker; `tarn worker` starts one\n",
                         cli->err);
             has_told = true;
@@ -141,6 +142,7 @@ static int wait_until(struct erasing *self, enum goal goal)
         cli->is_interrupted = signals_wait((uint32_t)pause_ms);
         signals_give_back();
         waited_ms += pause_ms;
+        idle_ms = waits_for_worker(self->report) ? idle_ms + pause_ms : 0;
     }
 }
 
@@ -317,6 +319,8 @@ int cli_erase(struct cli *cli)
     self.path = arena_printf(cli->arena, "%.*s/%" PRIu64, STR_ARG(self.path),
                              json_u64_or(self.report, "id", 0));
     exit_code = wait_until(&self, UNTIL_PLANNED);
+    if (exit_code != CLI_OK)
+        (void)fputs("note: nothing was erased; run the command again\n", cli->err);
     if (exit_code == CLI_OK && cli->is_interrupted)
         exit_code =
             print_problem(cli, CLI_FAILURE, "interrupted, and nothing was erased", NULL, NULL);
@@ -386,6 +390,10 @@ int cli_erase_status(struct cli *cli)
     const int exit_code = lists ? begin(cli, NULL, &self) : load(cli, &self);
     if (exit_code != CLI_OK)
         return exit_code;
+    if (str_is(json_text(self.report, "state"), "plan"))
+        (void)fputs("note: this plan was never started, so nothing was erased. Run `tarn erase` "
+                    "again; the plan is deleted after a day\n",
+                    cli->err);
     return lists ? list_erasures(&self) : erase_print_report(cli, self.report, self.warehouse);
 }
 

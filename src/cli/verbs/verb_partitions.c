@@ -46,7 +46,7 @@ static status read_where(struct survey *survey, const char *text)
 {
     struct scan_binder binder = {.arena = &survey->arena,
                                  .schema = survey->table.metadata->schema,
-                                 .plain_times = true,
+                                 .is_typed_in = true,
                                  .diag = &survey->diag};
     const struct scan_expr *expr;
     const struct json *json;

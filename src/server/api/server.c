@@ -453,7 +453,8 @@ static status open_background(struct server *server, struct diag *diag)
         diag, &server->erasure_keeper));
     TRY(reads_start(server->reads,
                     &(struct reads_config){server->env, server->node, &server->catalog,
-                                           &server->api.checking.audit, server->log},
+                                           &server->api.checking.audit, server->log,
+                                           server->config->readers_every_ms},
                     diag));
     TRY(foreign_watch_open(server->env, server->node, server->stores, &server->catalog, diag,
                            &server->foreign_watch));

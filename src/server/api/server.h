@@ -91,10 +91,11 @@ struct server_config {
     bool auth; /* access control holds on this node, whatever the cluster's switch says */
     bool certificates_name_users; /* see access_caller.is_named_user */
     const char *oidc;             /* identity providers (server/auth/oidc.h); NULL: none */
-    uint64_t audit_max;           /* audit records that are kept; 0: none are made */
-    uint32_t rate_max;            /* requests of one principal in a second; 0: no limit */
-    uint32_t tenant_rate_max;     /* the same for all users of a tenant */
-    bool insecure;                /* may listen off loopback without authentication */
+    uint64_t readers_every_ms;
+    uint64_t audit_max;       /* audit records that are kept; 0: none are made */
+    uint32_t rate_max;        /* requests of one principal in a second; 0: no limit */
+    uint32_t tenant_rate_max; /* the same for all users of a tenant */
+    bool insecure;            /* may listen off loopback without authentication */
     /* "catalog.example,*.internal.example" (origin.h); NULL: on the loopback none, else any. */
     const char *allowed_hosts;
     /* NULL, or where to write {"api":"http://..","admin":"http://..","pid":N} when ready. */

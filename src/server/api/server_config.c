@@ -32,6 +32,7 @@ void server_config_default(struct server_config *config)
         .body_cache_bytes = (size_t)256 << 20,
         .purge_rate = 1000,
         .meter_every_ms = 600000,
+        .readers_every_ms = 10000,
         .leader_files_max = 100000,
         .etcd = {.progress_interval_ms = 600000, .watch_bytes_max = 256 << 20},
         .hive.lock_ms = 300000,

@@ -205,6 +205,7 @@ static status after_erase(struct stepping *self, const struct json *found)
     item->erased_rows += json_u64_or(found, "erased-rows", 0);
     item->rewritten_files += json_u64_or(found, "rewritten-files", 0);
     item->rewritten_bytes += json_u64_or(found, "rewritten-bytes", 0);
+    item->outside_files = u64_max(item->outside_files, json_u64_or(found, "outside-files", 0));
     item->since_ms = self->now_ms;
     item->free_ms = 0;
     TRY(note_delta_log(self));
@@ -312,12 +313,13 @@ static status take_result(struct stepping *self, const struct jobs_task *task)
 
 /* --- the next piece of work --- */
 
-static status purge_expired(struct stepping *self, enum erasure_step next)
+/* It must be over before a sweep, which would delete the manifests that the purge still needs. */
+static status purge_expired(struct stepping *self, bool *out_is_over)
 {
-    bool is_over = false;
-    TRY(erasure_purge_expired(self->catalog, &self->item, &is_over));
-    if (is_over)
-        return go_to(self, next);
+    TRY(erasure_purge_expired(self->catalog, &self->item, out_is_over));
+    if (*out_is_over)
+        return OK;
+    self->item.free_ms = self->item.free_ms == 0 ? self->now_ms : self->item.free_ms;
     /* Waiting is no failure, so the pause follows the age of the erasure's work. */
     self->item.next_ms =
         self->now_ms +
@@ -328,6 +330,7 @@ static status purge_expired(struct stepping *self, enum erasure_step next)
 static status step_named(struct stepping *self)
 {
     struct erasure_item *item = &self->item;
+    bool is_over = false;
     if (!item->is_blind && item->marked_due_ms > self->erasure.due_ms)
         TRY(add_to_mark(self, STR("")));
     if (item->is_blind && item->delta_versions == 0)
@@ -338,7 +341,8 @@ static status step_named(struct stepping *self)
             return go_to(self, ERASURE_WAIT);
         return submit(self, JOBS_KIND_ERASE);
     case ERASURE_PURGE:
-        return purge_expired(self, item->delta_versions > 0 ? ERASURE_CUT : ERASURE_SWEEP);
+        TRY(purge_expired(self, &is_over));
+        return is_over ? go_to(self, item->delta_versions > 0 ? ERASURE_CUT : ERASURE_SWEEP) : OK;
     case ERASURE_CUT: return submit(self, JOBS_KIND_DELTA_TIDY);
     case ERASURE_WAIT:
     case ERASURE_SWEEP: return submit(self, JOBS_KIND_CLEAR);
@@ -362,14 +366,14 @@ static status step_dropped(struct stepping *self)
     item->problem = STR("");
     if (item->step != ERASURE_PURGE) {
         item->step = ERASURE_SWEEP;
-        return submit(self, JOBS_KIND_CLEAR);
+        TRY(purge_expired(self, &is_over));
+        return is_over ? submit(self, JOBS_KIND_CLEAR) : OK;
     }
     if (!is_due(self)) {
         item->next_ms = u64_min(self->now_ms + ERASURE_DAY_MS, self->erasure.due_ms);
         return OK;
     }
     TRY(erasure_check_deletion(self->catalog, &self->warehouse, self->table.id));
-    TRY(erasure_purge_expired(self->catalog, item, &is_over));
     item->tries = 0;
     return erasure_end_dropped(self->catalog, &dropped);
 }
@@ -425,7 +429,7 @@ static status find_table(struct stepping *self, bool *out_is_same)
         item->step = self->erasure.state == ERASURE_PLAN ? ERASURE_SURVEY : ERASURE_ERASE;
         item->may_purge = is_dropped && !is_writable(self);
         item->was_kept = false;
-        item->tries = 0;
+        item->tries = item->purged_through = 0;
     }
     if (is_dropped)
         return OK;
@@ -461,6 +465,7 @@ static status sum_up(struct stepping *self, struct str *out)
     uint64_t read = 0;
     uint64_t listed = 0;
     size_t scanned = 0;
+    bool has_exceptions = self->erasure.notes.size > strlen("[]");
     TRY(erasure_items(self->catalog, self->erasure.id, &items));
     for (size_t i = 0; i < BUF_COUNT(items, struct erasure_item); i++) {
         const struct erasure_item *item = &BUF_ITEMS(items, struct erasure_item)[i];
@@ -469,15 +474,18 @@ static status sum_up(struct stepping *self, struct str *out)
             TRY(rows__parse(self->catalog, item->found, &found));
         rows += item->erased_rows;
         scanned += found != NULL;
+        for (size_t k = 0; k < ERASURE_LIMIT_COUNT; k++)
+            has_exceptions |= erasure_limit_applies(item, found, k);
         read += json_u64_or(found, "read-files", 0);
         listed += json_u64_or(found, "listed-files", 0);
     }
     return TEXT_PRINTF(self->catalog->arena, *out, self->catalog->diag,
                        "erasure %" PRIu64 " of %zu tables is complete: %" PRIu64 " rows were "
                        "removed; the last scans of %zu tables listed %" PRIu64
-                       " files, read %" PRIu64 " that could match, and found no row",
+                       " files, read %" PRIu64 " that could match, and found no row%s",
                        self->erasure.id, BUF_COUNT(items, struct erasure_item), rows, scanned,
-                       listed, read);
+                       listed, read,
+                       has_exceptions ? "; its report names places that were out of reach" : "");
 }
 
 static status end_erasure(struct stepping *self, struct access_context *access)

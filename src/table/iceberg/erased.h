@@ -43,6 +43,10 @@ struct erased_entry erased_entry_of(struct str mark, uint64_t id);
 /* The first erasure that names the position; 0: none. */
 uint64_t erased_by(struct str mark, uint64_t position);
 
+/* So many earlier meanings of a filter's column names are searched too. */
+enum { ERASED_SCHEMAS_MAX = 16 };
+/* A writer may still commit an unreferenced file that is younger, so such a file is searched. */
+#define ERASED_WRITER_MS (UINT64_C(3600) * 1000)
 /* What a file in a table's folder can hold. */
 enum erased_file {
     ERASED_FILE_HARMLESS, /* no values of rows, or a Delta log that is in use and is cut instead */

@@ -247,7 +247,7 @@ static status complete_time(struct scan_binder *binder, struct lake_type type,
                    type.kind == SCHEMA_TIMESTAMP || type.kind == SCHEMA_TIMESTAMP_NS;
     struct str text;
     int64_t days;
-    if (!binder->plain_times || !is_time || !json_as_str(*literal, &text) ||
+    if (!binder->is_typed_in || !is_time || !json_as_str(*literal, &text) ||
         !lake_date_parse(text, &days))
         return OK;
     text = arena_printf(binder->arena, "\"%.*sT00:00:00\"", STR_ARG(text));
@@ -255,11 +255,24 @@ static status complete_time(struct scan_binder *binder, struct lake_type type,
                              : json_parse(binder->arena, text, &limits, binder->diag, literal);
 }
 
+static status unquote_number(struct scan_binder *binder, struct lake_type type,
+                             const struct json **literal)
+{
+    struct str text;
+    int64_t number = 0;
+    if (!binder->is_typed_in || (type.kind != SCHEMA_INT && type.kind != SCHEMA_LONG) ||
+        !json_as_str(*literal, &text) || !str_to_i64(text, &number))
+        return OK;
+    TRY(TEXT_PRINTF(binder->arena, text, binder->diag, "%lld", (long long)number));
+    return json_parse_exactly(binder->arena, text, binder->diag, literal);
+}
+
 static status parse_literal(struct scan_binder *binder, struct lake_type type,
                             const struct json *json, struct lake_value *out, enum lake_fit *out_fit)
 {
     const struct json *literal = literal_of(json);
     TRY(complete_time(binder, type, &literal));
+    TRY(unquote_number(binder, type, &literal));
     return lake_value_parse(binder->arena, type, literal, binder->diag, out, out_fit);
 }
 

@@ -58,7 +58,8 @@ struct scan_binder {
     struct arena *arena;
     const struct schema *schema;
     bool case_sensitive;
-    bool plain_times; /* a date given for a timestamp means the start of that day */
+    /* A person has written it: a date stands for a timestamp, and a number may be in quotes. */
+    bool is_typed_in;
     struct diag *diag;
     size_t predicate_count;
     struct scan_predicate **predicates; /* by index */

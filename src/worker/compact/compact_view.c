@@ -12,7 +12,7 @@ static status read_where(struct compact_job *job, const struct json *where, stru
     struct compact_view *view = &job->view;
     struct scan_binder binder = {.arena = &view->arena,
                                  .schema = job->table.metadata->schema,
-                                 .plain_times = true,
+                                 .is_typed_in = true,
                                  .diag = diag};
     const struct scan_expr *expr;
     struct str text;

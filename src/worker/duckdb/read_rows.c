@@ -42,7 +42,12 @@ static void write_field(const struct schema_field *field, struct json_writer *js
 static const struct schema_field *parent_of(const struct engine_read *read,
                                             const struct schema_field *field)
 {
-    return field->parent_id == -1 ? NULL : schema_field_by_id(read->schema, field->parent_id);
+    if (field->parent_id == -1)
+        return NULL;
+    const struct schema_field *parent = schema_field_by_id(read->schema, field->parent_id);
+    for (size_t i = 0; i < read->earlier_count && parent == NULL; i++)
+        parent = schema_field_by_id(read->earlier[i], field->parent_id);
+    return parent;
 }
 
 static size_t depth_of(const struct engine_read *read, const struct schema_field *field)

@@ -30,6 +30,8 @@ struct engine_read {
     size_t input_count;
     engine_take_row *take;
     void *context;
+    const struct schema *const *earlier; /* They have the structs above dropped columns. */
+    size_t earlier_count;
 };
 /*
  * Calls `take` for each live row until it fails. The rows of a file come together and in their

@@ -207,18 +207,6 @@ static struct erase_sum sum_of_main(const struct erase *self, const struct pass 
 
 /* --- the result --- */
 
-static uint64_t count_partition_columns(const struct erase *self)
-{
-    const struct scan_specs *specs = &self->job.view.specs;
-    uint64_t count = 0;
-    for (size_t i = 0; i < specs->count && !self->filter.has_messages; i++)
-        for (size_t k = 0; k < specs->items[i].part_count; k++)
-            for (size_t c = 0; c < self->filter.column_count; c++)
-                count += specs->items[i].parts[k].transform.kind == LAKE_IDENTITY &&
-                         specs->items[i].parts[k].source_id == self->filter.columns[c]->id;
-    return count;
-}
-
 static void write_branches(const struct erase *self, const struct pass *pass, struct json_writer *w)
 {
     const struct table *table = self->job.table.metadata;
@@ -240,6 +228,17 @@ static void write_branches(const struct erase *self, const struct pass *pass, st
     jw_end(w);
 }
 
+/* So the plan can warn of a table whose erasure would be stuck. */
+static void write_refusal(const struct erase *self, const struct pass *pass, struct json_writer *w)
+{
+    struct diag why = {.count = 0};
+    const status result = sum_of_main(self, pass).has_data ? erase_check_types(self, &why) : OK;
+    if (result.code == STATUS_UNSUPPORTED)
+        jw_put_cstr(w, "refusal", diag_message(&why, result.code));
+    else if (self->has_other_format && pass->unclean.size > 0)
+        jw_put_cstr(w, "refusal", ERASE_NOT_PARQUET);
+}
+
 static void write_result(const struct erase *self, const struct pass *pass)
 {
     const struct erase_sum main = sum_of_main(self, pass);
@@ -256,10 +255,11 @@ static void write_result(const struct erase *self, const struct pass *pass)
                    {"listed-files", self->listed_files},
                    {"read-files", self->read_files},
                    {"outside-files", self->outside_files},
+                   {"guest-files", self->guest_files},
                    {"position-files", self->position_files},
                    {"other-files", self->other_files},
                    {"shared-folders", !json_bool_or(self->order, "is-alone", false)},
-                   {"partition-columns", count_partition_columns(self)},
+                   {"partition-columns", erase_partition_columns(self)},
                    {"through", pass->through},
                    {"erased-rows", self->erased_rows},
                    {"rewritten-files", self->job.report.removed_files},
@@ -269,6 +269,7 @@ static void write_result(const struct erase *self, const struct pass *pass)
     jw_object(&w);
     for (size_t i = 0; i < COUNTOF(numbers); i++)
         jw_put_u64(&w, numbers[i].key, numbers[i].value);
+    write_refusal(self, pass, &w);
     write_branches(self, pass, &w);
     jw_put_str(&w, "ranges", buf_view(&pass->ranges));
     jw_put_str(&w, "strays", buf_view(&self->strays));

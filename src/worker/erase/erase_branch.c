@@ -8,6 +8,7 @@
 #include "io/env/retry_wait.h"
 #include "table/iceberg/erased.h"
 #include "table/iceberg/replace.h"
+#include "worker/duckdb/columns.h"
 #include "worker/erase/erase_internal.h"
 #include "worker/snapshot_commit.h"
 
@@ -26,6 +27,21 @@ status erase_open_view(struct erase *self, struct str branch, struct diag *diag)
 
 /* --- data files --- */
 
+status erase_check_types(const struct erase *self, struct diag *diag)
+{
+    struct diag why = {.count = 0};
+    struct column ignored;
+    struct buf schema;
+    buf_init(&schema, self->task->arena, SIZE_MAX);
+    TRY(table_write_stored_schema(self->job.table.metadata, diag, &schema));
+    const status result = columns_of_schema(schema.arena, buf_view(&schema), &why, &ignored);
+    struct str text = str_from(diag_message(&why, result.code));
+    if (result.code != STATUS_UNSUPPORTED)
+        return OK;
+    text.size = (size_t)i64_max(str_rfind(text, '.'), 0);
+    return FAIL(diag, UNSUPPORTED, "%.*s. " ERASE_BY_ENGINE, STR_ARG(text));
+}
+
 static status explain(const struct compact_job *job, status failure, struct diag *diag)
 {
     if (is_ok(failure) || job->refused_count == 0)
@@ -42,6 +58,7 @@ static status rewrite_data(struct erase *self, struct diag *diag)
     struct arena *arena = &job->view.arena;
     struct compact_plan plan = {.group_count = 0};
     struct compact_file *files = NULL;
+    TRY(erase_check_types(self, diag));
     TRY(compact_snapshot_read(job, NULL, arena, diag));
     TRY(compact_read_tracked(job, arena, diag));
     TRY(ALLOCATE(arena, files, job->snapshot.file_count + 1, diag));
@@ -49,9 +66,7 @@ static status rewrite_data(struct erase *self, struct diag *diag)
     for (size_t i = 0; i < job->snapshot.file_count; i++) {
         const struct compact_source *source = &job->snapshot.files[i];
         if (!source->is_parquet)
-            return FAIL(diag, UNSUPPORTED,
-                        "A data file that may have the rows is not Parquet. Rewrite the table as "
-                        "Parquet with an engine");
+            return FAIL(diag, UNSUPPORTED, ERASE_NOT_PARQUET);
         if (source->stays)
             continue;
         files[i] = (struct compact_file){

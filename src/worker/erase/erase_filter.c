@@ -142,27 +142,72 @@ static status open_messages(const struct scan_binder *binder, const struct table
     return buf_finish(&literals, "the values of a filter", binder->diag);
 }
 
+/* A dropped column may have the name of a present one, but the engine needs different names. */
+static status add_dropped(struct scan_binder *binder, size_t first, struct erase_filter *filter)
+{
+    for (size_t i = first; i < binder->predicate_count; i++) {
+        struct schema_field *field = NULL;
+        TRY(ALLOCATE(binder->arena, field, 1, binder->diag));
+        *field = *binder->predicates[i]->field;
+        TRY(TEXT_PRINTF(binder->arena, field->name, binder->diag, "%.*s with the id %d",
+                        STR_ARG(field->name), field->id));
+        add_column(filter, field);
+    }
+    return OK;
+}
+
+/* A row also matches by the columns that had the filter's names before they were dropped. */
+static status bind_earlier(struct scan_binder *binder, const struct json *where,
+                           const struct json *list, const struct table *table,
+                           struct erase_filter *filter)
+{
+    const struct json *fields = NULL;
+    for (struct json_iter iter = json_iter(list);
+         filter->earlier_count < COUNTOF(filter->earlier) && json_next(&iter, NULL, &fields);) {
+        const size_t first = binder->predicate_count;
+        struct scan_expr *either = NULL;
+        struct schema *schema = NULL;
+        TRY(read_schema(fields, table, binder->arena, binder->diag, &schema));
+        binder->schema = filter->earlier[filter->earlier_count++] = schema;
+        TRY(ALLOCATE(binder->arena, either, 1, binder->diag));
+        *either = (struct scan_expr){SCAN_OR, filter->expr};
+        TRY(scan_expr_parse(binder, where, &either->right));
+        filter->expr = either;
+        TRY(add_dropped(binder, first, filter));
+    }
+    return OK;
+}
+
+static status bind_all(struct scan_binder *binder, const struct json *order,
+                       const struct table *table, struct erase_filter *filter)
+{
+    const struct json *where = NULL;
+    TRY(scan_where_parse(binder->arena, json_text(order, "where"), binder->diag, &where));
+    TRY(scan_expr_parse(binder, where, &filter->expr));
+    if (filter->has_messages)
+        return OK;
+    for (size_t i = 0; i < binder->predicate_count; i++)
+        add_column(filter, binder->predicates[i]->field);
+    return bind_earlier(binder, where, json_get(json_get(order, "fields"), "earlier"), table,
+                        filter);
+}
+
 status erase_filter_open(const struct json *order, const struct table *table, struct arena *arena,
                          struct diag *diag, struct erase_filter *out)
 {
     /* The binder's messages quote the values. */
     struct diag unquoted = {.count = 0};
-    struct scan_binder binder = {.arena = arena, .plain_times = true, .diag = &unquoted};
-    const struct json *where = NULL;
+    struct scan_binder binder = {.arena = arena, .is_typed_in = true, .diag = &unquoted};
     struct schema *schema = NULL;
     *out = (struct erase_filter){.has_messages = json_bool_or(order, "has-messages", false)};
     TRY(read_schema(json_get(order, "fields"), out->has_messages ? NULL : table, arena, diag,
                     &schema));
-    binder.schema = schema;
-    if (!is_ok(scan_where_parse(arena, json_text(order, "where"), &unquoted, &where)) ||
-        !is_ok(scan_expr_parse(&binder, where, &out->expr)))
+    binder.schema = out->schema = schema;
+    if (!is_ok(bind_all(&binder, order, table, out)))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The filter does not fit the table's columns any more. Cancel the erasure, and "
                     "begin a new one");
     binder.diag = diag;
-    out->schema = binder.schema;
-    for (size_t i = 0; i < binder.predicate_count && !out->has_messages; i++)
-        add_column(out, binder.predicates[i]->field);
     TRY(out->has_messages ? open_messages(&binder, table, out)
                           : scan_filter_make(&binder, out->expr, &out->bounds));
     if (out->column_count == 0)

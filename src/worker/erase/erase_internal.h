@@ -56,8 +56,10 @@ struct erase {
 
     uint64_t files, unread_files, outside_files; /* of snapshots, with the rows */
     uint64_t position_files; /* entries of position delete files whose rows may match */
+    bool is_among_strays;  /* The survey reads unreferenced manifests, whose files do not count. */
+    bool has_other_format; /* A live data file that may have the rows is not Parquet. */
     uint64_t read_files, listed_files;
-    uint64_t stray_files, opaque_files, other_files;
+    uint64_t stray_files, opaque_files, other_files, guest_files;
     struct buf strays;    /* as erased_name_write gives them */
     uint64_t erased_rows; /* of main */
 };
@@ -79,7 +81,16 @@ status erase_note_described(struct erase *self, struct str path, struct diag *di
 /* erase_folders.c: searches the files that the survey of all snapshots has not seen. */
 status erase_search_folders(struct erase *self, struct diag *diag);
 
-/* erase_branch.c: commits until the branch is free of the rows, and of the positions in `ranges`.
+/* How many partition fields show the value of one of the filter's columns. */
+uint64_t erase_partition_columns(const struct erase *self);
+
+#define ERASE_BY_ENGINE                                                                            \
+    "Delete the rows and rewrite their files with an engine, and the erasure does the rest"
+#define ERASE_NOT_PARQUET                                                                          \
+    "A data file that may have the rows is not Parquet. Rewrite it as Parquet with an engine"
+/* erase_branch.c. UNSUPPORTED: the table of the open view has a column that tarn cannot write. */
+status erase_check_types(const struct erase *self, struct diag *diag);
+/* Commits until the branch is free of the rows, and of the positions in `ranges`.
  * The job's view must be closed. */
 status erase_clean_branch(struct erase *self, struct str branch, struct str ranges,
                           struct diag *diag);

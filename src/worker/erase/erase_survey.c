@@ -80,11 +80,11 @@ static void count_in(struct erase *self, const struct listed *listed,
     }
 }
 
-static bool is_in_folders(const struct erase *self, struct str location)
+static bool is_in_folders(const struct erase *self, const char *key, struct str location)
 {
     const struct json *each = NULL;
     struct str folder;
-    for (struct json_iter iter = json_iter(json_get(self->order, "folders"));
+    for (struct json_iter iter = json_iter(json_get(self->order, key));
          json_next(&iter, NULL, &each);)
         if (json_as_str(each, &folder) && str_starts(location, folder) &&
             location.size > folder.size && location.data[folder.size] == '/')
@@ -104,12 +104,13 @@ static status keep_verdict(struct survey *survey, const struct erase_candidate *
         return OK;
     TRY(hash_table_add(&self->verdicts, id_of(file->path), diag, &kept, &is_new));
     *kept = file->verdict;
-    if (!has_rows || !is_new)
+    if (!has_rows || !is_new || self->is_among_strays)
         return OK;
     spell(self, file->path, &survey->waiting_arena, &location);
     self->files++;
     self->unread_files += file->verdict.is_unread;
-    self->outside_files += !is_in_folders(self, location);
+    self->outside_files += !is_in_folders(self, "folders", location) &&
+                           !is_in_folders(self, "guest-folders", location);
     return OK;
 }
 
@@ -183,9 +184,12 @@ static status take_file(struct snapshot_walk *walk, const struct walk_step *step
     const bool has_positions = entry->content == MANIFEST_FILE_POSITION_DELETES;
     if (!has_positions || stores_rows(&self->filter, entry))
         TRY(may_match(survey, step, entry, walk->diag, &spec, &may));
-    self->position_files += may && has_positions && !listed.is_deleted;
+    self->position_files += may && has_positions && !listed.is_deleted && !self->is_among_strays;
     if (!may || has_positions)
         return OK;
+    self->has_other_format |= !listed.is_deleted && !listed.is_delete_file &&
+                              !self->is_among_strays &&
+                              !str_eq_nocase(entry->format, STR("parquet"));
     listed.is_in_bounds = erase_filter_is_in_bounds(&self->filter, entry);
     const struct erase_verdict *known = hash_table_find(&self->verdicts, id_of(entry->path));
     if (known != NULL) {

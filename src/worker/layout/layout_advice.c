@@ -44,7 +44,7 @@ static status add_example(struct adviser *adviser, const char *text)
     const struct json *filter = NULL;
     *binder = (struct scan_binder){.arena = job->task->arena,
                                    .schema = job->table.metadata->schema,
-                                   .plain_times = true,
+                                   .is_typed_in = true,
                                    .diag = adviser->diag};
     TRY(scan_where_parse(binder->arena, str_from(text), adviser->diag, &filter));
     TRY(scan_expr_parse(binder, filter, &expr));

@@ -36,7 +36,7 @@ static status bind(struct arena *arena, const char *text, struct diag *diag, str
     assert_true(is_ok(json_parse(arena, str_from(schema_text), &limits, NULL, &json)));
     assert_true(is_ok(schema_parse(arena, json, NULL, &schema)));
     struct scan_binder binder = {
-        .arena = arena, .schema = schema, .plain_times = true, .diag = diag};
+        .arena = arena, .schema = schema, .is_typed_in = true, .diag = diag};
     TRY(scan_where_parse(arena, str_from(text), diag, &json));
     TRY(scan_expr_parse(&binder, json, &expr));
     buf_init(&written, arena, 1 << 20);

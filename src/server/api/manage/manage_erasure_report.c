@@ -145,6 +145,11 @@ status manage__erasure_warnings(struct catalog_context *context, const struct bu
                 context, item,
                 arena_printf(context->arena, "could not be searched: %.*s", STR_ARG(item->problem)),
                 out));
+        if (json_text(found, "refusal").size > 0)
+            TRY(add_sentence(context, item,
+                             arena_printf(context->arena, "cannot be rewritten: %.*s",
+                                          STR_ARG(json_text(found, "refusal"))),
+                             out));
         /* A rejected table is small, and may well have the messages of only one person. */
         const bool is_large = rows * 100 > all * LARGE_PERCENT && rows > LARGE_ROWS;
         if (item->role != ERASURE_OF_REJECTED && (is_large || (rows > 1 && rows == all)))
@@ -163,25 +168,11 @@ status manage__erasure_warnings(struct catalog_context *context, const struct bu
 static status add_limits(struct catalog_context *context, const struct erasure_item *item,
                          struct buf *out)
 {
-    static const struct {
-        const char *member, *rest;
-    } limits[] = {
-        {"outside-files",
-         "has the rows in files outside its own folders, which tarn never deletes"},
-        {"position-files",
-         "has position delete files that store whole rows, which tarn does not rewrite. Run "
-         "Spark's "
-         "rewrite_position_delete_files with rewrite-all, and expire the older snapshots"},
-        {"other-files", "has files of unknown formats in its folder, which were not searched"},
-        {"shared-folders", "shares its folder with another table, so only the files of its "
-                           "snapshots were searched"},
-        {"partition-columns", "is partitioned by a column of the filter, so the names of deleted "
-                              "files have the value, and the journal keeps them for 90 days"}};
     const struct json *found = NULL;
     TRY(found_of(context, item, &found));
-    for (size_t i = 0; i < COUNTOF(limits); i++)
-        if (json_u64_or(found, limits[i].member, 0) > 0)
-            TRY(add_sentence(context, item, str_from(limits[i].rest), out));
+    for (size_t i = 0; i < ERASURE_LIMIT_COUNT; i++)
+        if (erasure_limit_applies(item, found, i))
+            TRY(add_sentence(context, item, str_from(erasure_limit_text(i)), out));
     if (item->role != ERASURE_OF_REJECTED)
         return OK;
     return add_sentence(context, item,
@@ -211,6 +202,7 @@ static status write_unreached(struct catalog_context *context, const struct eras
         TRY(add_limits(context, &BUF_ITEMS(*items, struct erasure_item)[i], &limits));
     if (erasure->notes.size > 0)
         TRY(rows__parse(context, erasure->notes, &notes));
+    jw_put_u64(w, "exceptions", json_size(notes) + BUF_COUNT(limits, struct str));
     jw_put_array(w, "not-reached");
     for (struct json_iter iter = json_iter(notes); json_next(&iter, NULL, &each);)
         jw_value(w, each);

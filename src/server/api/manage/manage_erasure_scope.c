@@ -7,12 +7,14 @@
 #include "base/hash_table.h"
 #include "state/access/rejected_tables.h"
 #include "state/catalog/copy/copy.h"
+#include "state/catalog/history/history.h"
 #include "state/catalog/removal/holdings.h"
 #include "state/catalog/removal/left_files.h"
 #include "state/catalog/rows.h"
 #include "state/catalog/table/table.h"
 #include "state/command/command.h"
-#include "table/scan/expr.h"
+
+#include <inttypes.h>
 
 enum { PAGE = 1000, NOTES_MAX = 200, SCRATCH_BYTES = 256 << 20 };
 
@@ -24,16 +26,18 @@ struct table_seen {
 };
 struct copy_seen {
     struct table_seen table;
-    struct str source; /* its uuid */
+    struct str source; /* its uuid, or the lineage of a table that a move has left behind */
 };
 
 struct finding {
     struct catalog_context *context;
     struct erasure_scope *scope;
-    struct arena page, one;  /* for a page of names, and for one table */
-    struct hash_table taken; /* by place */
-    struct hash_table uuids; /* size_t: the index of the item with this uuid */
-    struct buf copies;       /* of struct copy_seen */
+    struct arena page, one;   /* for a page of names, and for one table */
+    struct hash_table taken;  /* by place */
+    struct hash_table uuids;  /* size_t: the index of the item with this uuid or lineage */
+    struct hash_table former; /* by id: the tables that have had one of the names */
+    struct buf namespaces;    /* of uint64_t: the ids of those that are named */
+    struct buf copies;        /* of struct copy_seen */
     size_t unnoted;
 };
 
@@ -76,6 +80,54 @@ static enum asked asked_for(const struct erasure_scope *scope, const struct cata
     return asked;
 }
 
+static status find_former(struct finding *self)
+{
+    struct catalog_context *context = self->context;
+    const uint32_t warehouse = self->scope->warehouse.id;
+    struct buf ids = rows__buf(context);
+    for (size_t i = 0; i < self->scope->name_count; i++) {
+        const struct catalog_ident *name = &self->scope->names[i];
+        uint64_t namespace_id = 0;
+        const status found = catalog__namespace_find(context, warehouse, name, &namespace_id);
+        if (found.code == STATUS_NO_SUCH_NAMESPACE) {
+            diag_reset(context->diag);
+            continue;
+        }
+        TRY(found);
+        if (name->name.size == 0)
+            buf_append(&self->namespaces, &namespace_id, sizeof(namespace_id));
+        else
+            TRY(history_tables_named(context, warehouse, namespace_id, name->name, &ids));
+    }
+    for (size_t i = 0; i < BUF_COUNT(ids, uint64_t); i++) {
+        bool is_new = false;
+        TRY(hash_table_add(&self->former, hash_table_number(BUF_ITEMS(ids, uint64_t)[i]),
+                           context->diag, NULL, &is_new));
+    }
+    return buf_finish(&self->namespaces, "the namespaces of an erasure", context->diag);
+}
+
+/* A restore, or a read of an earlier moment, would show such a table under one of the names. */
+static status was_asked_for(struct finding *self, struct erasure_place place, bool *out)
+{
+    struct catalog_context one = in_arena(self, &self->one);
+    *out = hash_table_find(&self->former, hash_table_number(place.table)) != NULL;
+    for (size_t i = 0; i < BUF_COUNT(self->namespaces, uint64_t) && !*out; i++)
+        TRY(history_was_within(&one, place.warehouse, place.table,
+                               BUF_ITEMS(self->namespaces, uint64_t)[i], out));
+    return OK;
+}
+
+/* All tables that have come from one table by moves have the same text. */
+static status lineage_of(struct catalog_context *context, struct erasure_place place,
+                         struct str *out)
+{
+    struct catalog_origin origin;
+    TRY(catalog_copy_origin(context, place.warehouse, place.table, &origin));
+    return TEXT_PRINTF(context->arena, *out, context->diag, "%" PRIu32 "/%" PRIu64,
+                       origin.warehouse, origin.id);
+}
+
 /* --- the filter and a table's columns --- */
 
 static status list_columns(struct finding *self, const struct json *filter)
@@ -98,73 +150,27 @@ static status list_columns(struct finding *self, const struct json *filter)
     return OK;
 }
 
-static bool has_columns(const struct erasure_scope *scope, const struct schema *schema)
-{
-    for (size_t i = 0; i < BUF_COUNT(scope->columns, struct str); i++) {
-        size_t at = 0;
-        while (at < schema_field_count(schema) &&
-               !str_eq_nocase(schema_field_at(schema, at)->full_name,
-                              BUF_ITEMS(scope->columns, struct str)[i]))
-            at++;
-        if (at == schema_field_count(schema))
-            return false;
-    }
-    return true;
-}
-
-/* Writes a schema with the top-level fields that have the filter's columns. */
-static status write_fields(const struct scan_binder *binder, struct buf *out)
-{
-    struct hash_table written = {.arena = binder->arena};
-    buf_str(out, STR("{\"type\":\"struct\",\"schema-id\":0,\"fields\":["));
-    for (size_t i = 0; i < binder->predicate_count; i++) {
-        const struct schema_field *field = binder->predicates[i]->field;
-        bool is_new = false;
-        while (field->parent_id >= 0)
-            field = schema_field_by_id(binder->schema, field->parent_id);
-        TRY(hash_table_add(&written, hash_table_number((uint64_t)field->id), binder->diag, NULL,
-                           &is_new));
-        if (!is_new)
-            continue;
-        buf_str(out, written.count > 1 ? STR(",") : STR(""));
-        json_write(out, field->json);
-    }
-    buf_str(out, STR("]}"));
-    return buf_finish(out, "the columns of a filter", binder->diag);
-}
-
 /* *out is empty if the filter does not fit. */
 static status fit_filter(struct finding *self, const struct table_seen *table, bool is_needed,
                          struct str *out)
 {
     struct catalog_context one = in_arena(self, &self->one);
-    struct scan_binder binder = {.arena = &self->one, .plain_times = true, .diag = one.diag};
-    struct key key = key_part(table->place.warehouse, KEY_TABLE, table->place.table, PART_SCHEMA);
-    struct buf fields = rows__buf(self->context);
-    const struct scan_expr *expr = NULL;
-    const struct json *row = NULL;
-    struct schema *schema = NULL;
-    struct table_header header;
-    *out = STR("");
-    TRY(table__header_get(one.view, one.arena, table->place.warehouse, table->place.table, one.diag,
-                          &header));
-    key_i32(&key, header.current_schema_id);
-    TRY(rows__get(&one, &key, &row));
-    TRY(schema_parse(one.arena, row, one.diag, &schema));
-    binder.schema = schema;
-    if (!is_needed && !has_columns(self->scope, binder.schema))
-        return OK;
-    const status bound = scan_expr_parse(&binder, self->scope->filter, &expr);
-    if (!is_ok(bound) && (is_needed || status_class_of(bound.code) != CLASS_INVALID))
-        return bound;
-    if (!is_ok(bound)) {
-        diag_reset(one.diag);
-        return note(self, &table->ident,
-                    "has the filter's columns with other types. Erase its rows with a filter of "
-                    "its own, or write the values in quotes");
-    }
-    TRY(write_fields(&binder, &fields));
-    *out = buf_view(&fields);
+    struct erasure_fit fit;
+    struct str name;
+    TRY(erasure_fit_filter(&one, self->scope, table->place, &fit));
+    TRY(TEXT_COPY(self->context->arena, *out, fit.fields, one.diag));
+    TRY(catalog__dotted(&one, &table->ident, &name));
+    if (is_needed && fit.misfit.size > 0 && (out->size == 0 || fit.has_other_types))
+        return FAIL(one.diag, ILLEGAL_ARGUMENT, "The filter does not fit %.*s: %.*s", STR_ARG(name),
+                    STR_ARG(fit.misfit));
+    if (fit.has_other_types)
+        TRY(note(self, &table->ident,
+                 "has the filter's columns with other types. Erase its rows with a filter of its "
+                 "own, or write the values in quotes"));
+    if (fit.skips_dropped)
+        TRY(note(
+            self, &table->ident,
+            "once had other columns with the filter's names, which this filter cannot search"));
     return OK;
 }
 
@@ -207,6 +213,7 @@ static status take(struct finding *self, const struct table_seen *table, enum er
                                 .fields = fields};
     const char *why = NULL;
     size_t *index = NULL;
+    struct str lineage;
     bool is_new = false;
     TRY(hash_table_add(&self->taken, (struct hash128){table->place.table, table->place.warehouse},
                        context->diag, NULL, &is_new));
@@ -222,25 +229,22 @@ static status take(struct finding *self, const struct table_seen *table, enum er
                     ERASURE_TABLES_MAX);
     TRY(hash_table_add_text(&self->uuids, item.uuid, context->diag, &index, &is_new));
     *index = BUF_COUNT(*items, struct erasure_item);
+    TRY(lineage_of(context, table->place, &lineage));
+    TRY(hash_table_add_text(&self->uuids, lineage, context->diag, &index, &is_new));
+    *index = BUF_COUNT(*items, struct erasure_item);
     buf_append(items, &item, sizeof(item));
     return buf_finish(items, "the tables of an erasure", context->diag);
 }
 
 /* --- all tables --- */
 
-static status remember_copy(struct finding *self, const struct table_seen *table)
+static status remember(struct finding *self, const struct table_seen *table, struct str source)
 {
     struct catalog_context one = in_arena(self, &self->one);
-    const struct key key =
-        key_part(table->place.warehouse, KEY_TABLE, table->place.table, PART_PROPERTIES);
     struct arena *arena = self->context->arena;
     struct copy_seen copy = {*table};
-    const struct json *properties = NULL;
     struct str *levels = NULL;
-    TRY(rows__get(&one, &key, &properties));
-    if (json_text(properties, COPY_PROPERTY_OF).size == 0)
-        return OK;
-    TRY(TEXT_COPY(arena, copy.source, json_text(properties, COPY_PROPERTY_OF), one.diag));
+    TRY(TEXT_COPY(arena, copy.source, source, one.diag));
     TRY(TEXT_COPY(arena, copy.table.ident.name, table->ident.name, one.diag));
     TRY(ALLOCATE(arena, levels, table->ident.level_count, one.diag));
     for (size_t i = 0; i < table->ident.level_count; i++)
@@ -250,17 +254,42 @@ static status remember_copy(struct finding *self, const struct table_seen *table
     return buf_finish(&self->copies, "the copies of tables", one.diag);
 }
 
+static status remember_copy(struct finding *self, const struct table_seen *table)
+{
+    struct catalog_context one = in_arena(self, &self->one);
+    const struct key key =
+        key_part(table->place.warehouse, KEY_TABLE, table->place.table, PART_PROPERTIES);
+    const struct json *properties = NULL;
+    struct str lineage;
+    TRY(rows__get(&one, &key, &properties));
+    if (json_text(properties, COPY_PROPERTY_OF).size > 0)
+        TRY(remember(self, table, json_text(properties, COPY_PROPERTY_OF)));
+    if (!table->is_dropped)
+        return OK;
+    TRY(lineage_of(&one, table->place, &lineage));
+    return remember(self, table, lineage);
+}
+
 static status look_at(struct finding *self, const struct table_seen *table)
 {
-    const enum asked asked = table->place.warehouse == self->scope->warehouse.id
-                                 ? asked_for(self->scope, &table->ident)
-                                 : NOT_ASKED;
+    const bool is_home = table->place.warehouse == self->scope->warehouse.id;
+    const enum asked asked = is_home ? asked_for(self->scope, &table->ident) : NOT_ASKED;
     struct str fields = STR("");
+    bool was_asked = asked != NOT_ASKED;
     arena_reset(&self->one);
     TRY(remember_copy(self, table));
-    if (asked != NOT_ASKED)
+    if (is_home && !was_asked)
+        TRY(was_asked_for(self, table->place, &was_asked));
+    if (was_asked)
         TRY(fit_filter(self, table, asked == BY_NAME && !table->is_dropped, &fields));
-    return fields.size == 0 ? OK : take(self, table, ERASURE_OF_TABLE, fields);
+    if (fields.size == 0)
+        return OK;
+    /* A table that is in use under another name loses no row unless the user names it. */
+    if (asked == NOT_ASKED && !table->is_dropped)
+        return note(self, &table->ident,
+                    "has had a name that this erasure covers, so a restore could bring it back "
+                    "under that name. Name it too, if it has the rows");
+    return take(self, table, ERASURE_OF_TABLE, fields);
 }
 
 static status walk_named(struct finding *self, uint32_t warehouse, bool of_hive)
@@ -401,6 +430,7 @@ static status find_all(struct finding *self)
     struct str rest;
     size_t count = 0;
     TRY(list_columns(self, self->scope->filter));
+    TRY(find_former(self));
     TRY(catalog_warehouse_list(context->view, context->arena, context->diag, &warehouses, &count));
     for (size_t i = 0; i < count; i++) {
         TRY(walk_named(self, warehouses[i].id, false));
@@ -426,6 +456,8 @@ status erasure_scope_find(struct catalog_context *context, struct erasure_scope 
                            .scope = scope,
                            .taken = {.arena = context->arena},
                            .uuids = {.arena = context->arena, .item_bytes = sizeof(size_t)},
+                           .former = {.arena = context->arena},
+                           .namespaces = rows__buf(context),
                            .copies = rows__buf(context)};
     scope->items = scope->notes = scope->columns = rows__buf(context);
     arena_init(&self.page, allocator_heap(), SCRATCH_BYTES);

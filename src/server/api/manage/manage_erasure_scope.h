@@ -24,3 +24,14 @@ struct erasure_scope {
  * no table at all.
  */
 status erasure_scope_find(struct catalog_context *context, struct erasure_scope *scope);
+
+/* How the filter fits one table. */
+struct erasure_fit {
+    struct str fields;    /* as in struct erasure_item; empty: no schema fits */
+    struct str misfit;    /* why the current schema does not; it may quote the filter */
+    bool has_other_types; /* That schema has all the columns, though. */
+    bool skips_dropped;   /* Dropped columns have the filter's names, and are not in `fields`. */
+};
+/* manage_erasure_fit.c. The texts are in the context's arena. */
+status erasure_fit_filter(struct catalog_context *context, const struct erasure_scope *scope,
+                          struct erasure_place place, struct erasure_fit *out);

@@ -167,12 +167,12 @@ static status keep_owned(struct manage_call *call, struct catalog_context *conte
     if (others == count)
         return FAIL(context->diag, DENIED, "You own none of the tables that have these columns");
     *out_note = STR("");
-    return others == 0 ? OK
-                       : TEXT_PRINTF(context->arena, *out_note, context->diag,
-                                     "%zu copies, rejected tables, dropped tables or tables are "
-                                     "left out because you do not own them. Ask an administrator "
-                                     "to run the same command.",
-                                     others);
+    return others == 0
+               ? OK
+               : TEXT_PRINTF(context->arena, *out_note, context->diag,
+                             "Tables that may have the rows are left out, because you do not own "
+                             "them: %zu in all. Ask an administrator to run the same command.",
+                             others);
 }
 
 static status answer_with(struct manage_call *call, const struct erasure *erasure)
@@ -304,6 +304,18 @@ static status write_folders(struct catalog_context *context, const struct erasur
     jw_put_array(w, "folders");
     for (size_t i = 0; i < BUF_COUNT(folders, struct str); i++)
         jw_str(w, BUF_ITEMS(folders, struct str)[i]);
+    jw_end(w);
+    jw_put_array(w, "guest-folders");
+    for (size_t i = 0; i < BUF_COUNT(shared, struct str); i++) {
+        const struct str folder = BUF_ITEMS(shared, struct str)[i];
+        struct str inside;
+        bool is_foreign = true;
+        TRY(TEXT_PRINTF(context->arena, inside, context->diag, "%.*s/file", STR_ARG(folder)));
+        TRY(catalog_file_is_foreign(context, &warehouse, item->place.table, 0, inside,
+                                    &is_foreign));
+        if (!is_foreign)
+            jw_str(w, folder);
+    }
     jw_end(w);
     return OK;
 }

@@ -2612,7 +2612,7 @@ components:
       "type": "object"
       description: "What a worker has found in its last search of the table."
       additionalProperties: true
-      required: ["rows", "table-rows", "table-bytes", "files", "unread-files", "stray-files", "opaque-files", "listed-files", "read-files", "outside-files", "position-files", "other-files", "shared-folders", "partition-columns", "branches"]
+      required: ["rows", "table-rows", "table-bytes", "files", "unread-files", "stray-files", "opaque-files", "listed-files", "read-files", "outside-files", "guest-files", "position-files", "other-files", "shared-folders", "partition-columns", "branches"]
       properties:
         "rows": {"type": "integer", "format": "int64", "description": "So many matching rows are in the data files of main, including those that are only marked as deleted."}
         table-rows: {"type": "integer", "format": "int64", "description": "They describe all data files of main."}
@@ -2624,10 +2624,12 @@ components:
         listed-files: {"type": "integer", "format": "int64", "description": "So many files are in the table's folders, and so many had to be read because no bounds ruled them out."}
         read-files: {"type": "integer", "format": "int64", "description": "So many files are in the table's folders, and so many had to be read because no bounds ruled them out."}
         outside-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        guest-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         position-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         other-files: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         shared-folders: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
         partition-columns: {"type": "integer", "format": "int64", "description": "Each has a sentence in not-reached if it is above 0."}
+        refusal: {"type": "string", "description": "It says why tarn cannot rewrite the files that have the rows."}
         branches: {"type": "array", "items": {"$ref": "#/components/schemas/ErasureBranch"}}
     ErasureHolders:
       "type": "object"
@@ -2660,7 +2662,7 @@ components:
       "type": "object"
       description: "What a worker needs for one table of an erasure."
       additionalProperties: true
-      required: ["where", "table-uuid", "ranges", "fields", "removes", "has-messages", "has-delta-log", "is-alone", "since-ms", "folders"]
+      required: ["where", "table-uuid", "ranges", "fields", "removes", "has-messages", "has-delta-log", "is-alone", "since-ms", "folders", "guest-folders"]
       properties:
         "where": {"type": "string"}
         table-uuid: {"type": "string"}
@@ -2672,11 +2674,12 @@ components:
         is-alone: {"type": "boolean"}
         since-ms: {"type": "integer", "format": "int64"}
         folders: {"type": "array", "items": {"type": "string"}}
+        guest-folders: {"type": "array", "items": {"type": "string"}, "description": "These are the folders of write.data.path and write.metadata.path that no other table uses."}
     ErasureReport:
       "type": "object"
       description: "An erasure with its tables."
       additionalProperties: true
-      required: ["id", "open-tables", "state", "is-foreign", "columns", "tables", "warnings", "not-reached"]
+      required: ["id", "open-tables", "state", "is-foreign", "columns", "tables", "warnings", "not-reached", "exceptions"]
       properties:
         "id": {"type": "integer", "format": "int64"}
         open-tables: {"type": "integer", "format": "int64"}
@@ -2691,6 +2694,7 @@ components:
         tables: {"type": "array", "items": {"$ref": "#/components/schemas/ErasureTable"}}
         warnings: {"type": "array", "items": {"type": "string"}, "description": "These are reasons to doubt the filter of a plan."}
         not-reached: {"type": "array", "items": {"type": "string"}, "description": "These places may have the rows, and tarn cannot erase them."}
+        exceptions: {"type": "integer", "format": "int64", "description": "So many of these sentences, the first ones, are about the tables of this erasure. The others apply to every erasure."}
     ErasureRequest:
       "type": "object"
       description: "The rows to erase."

@@ -23,7 +23,6 @@ enum {
     AT_ONCE = 100,
     ARENA_BYTES = 256 << 20,
     MESSAGE_BYTES = 1 << 20,
-    STORE_MS = 10000,
     TRIM_MS = 24 * 3600 * 1000,
     PATIENCE_MS = 5000,
     LAST_WAIT_MS = 1000,
@@ -421,7 +420,7 @@ static status lead(void *owner, struct arena *arena, struct diag *diag)
     struct reads *reads = owner;
     const uint64_t now_ms = node_log_time_ms(reads->config.node);
     reads->stored_ms = reads->stored_ms == 0 ? now_ms : reads->stored_ms;
-    if (now_ms < reads->stored_ms + STORE_MS)
+    if (now_ms < reads->stored_ms + reads->config.store_every_ms)
         return OK;
     reads->stored_ms = now_ms;
     TRY(reads_store(reads, diag));

@@ -20,6 +20,7 @@ struct reads_config {
     const struct catalog_options *options;
     const struct audit_options *audit;
     struct log *log;
+    uint64_t store_every_ms;
 };
 /* Starts the thread that sends and stores the counts. */
 status reads_start(struct reads *reads, const struct reads_config *config, struct diag *diag);

@@ -92,10 +92,10 @@ static bool is_wanted(const void *context, struct str name, uint64_t modified_ms
     const bool is_old = self->item.is_dropped || modified_ms <= self->item.since_ms;
     if (kind == ERASED_FILE_HARMLESS)
         return false;
-    if (kind == ERASED_FILE_OPAQUE)
-        return is_old;
     if (self->item.is_blind || self->item.is_dropped)
-        return is_old && kind == ERASED_FILE_PARQUET;
+        return is_old && kind != ERASED_FILE_UNKNOWN;
+    if (kind == ERASED_FILE_OPAQUE && modified_ms + ERASED_WRITER_MS <= self->item.since_ms)
+        return true;
     return erased_names_have(self->strays, name);
 }
 

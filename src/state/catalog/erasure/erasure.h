@@ -58,11 +58,13 @@ struct erasure_item {
     struct str name; /* JSON with "namespace" and "table", as it was last seen */
     struct str uuid, location;
     uint64_t role, step;
-    bool is_blind;     /* It gets no filter, so it is neither rewritten nor scanned. */
-    bool is_dropped;   /* when it was last seen */
-    bool may_purge;    /* It was dropped when the plan was made, so the user has agreed to that. */
-    bool was_kept;     /* Its drop would have left its files, but for the erasure. */
-    struct str fields; /* JSON: a schema with the top-level fields that the filter uses */
+    bool is_blind;   /* It gets no filter, so it is neither rewritten nor scanned. */
+    bool is_dropped; /* when it was last seen */
+    bool may_purge;  /* It was dropped when the plan was made, so the user has agreed to that. */
+    bool was_kept;   /* Its drop would have left its files, but for the erasure. */
+    /* JSON: a schema with the top-level fields that the filter uses. Its member "earlier" has more
+     * such schemas, in which the names stand for dropped columns. */
+    struct str fields;
 
     uint64_t task;    /* that works on the step; 0: none */
     uint64_t next_ms; /* when to look at it again; 0: at once, and again and again */
@@ -77,6 +79,7 @@ struct erasure_item {
     uint64_t free_ms;        /* when it was first seen without such snapshots */
     uint64_t purged_through; /* the id of the newest expired snapshots that `purge` waits for */
     uint64_t erased_rows, rewritten_files, rewritten_bytes;
+    uint64_t outside_files; /* that had the rows, and that tarn does not delete */
     uint64_t ended_ms;
 };
 static inline bool erasure_item_is_open(const struct erasure_item *item)
@@ -121,6 +124,14 @@ status erasure_ids_of(struct catalog_context *context, struct erasure_place plac
 status erasure_wake(struct catalog_context *context, struct erasure_place place);
 /* Erases the table's rows again, after a commit that may have put its old files back. */
 status erasure_repeat(struct catalog_context *context, struct erasure_place place);
+
+/* --- limits.c: what an erasure cannot reach in one table --- */
+
+enum { ERASURE_LIMIT_COUNT = 6 };
+/* `found` is the parsed member of the item; it may be NULL. */
+bool erasure_limit_applies(const struct erasure_item *item, const struct json *found, size_t limit);
+/* The rest of a sentence that begins with the table's name. */
+const char *erasure_limit_text(size_t limit);
 
 /* --- mark.c --- */
 

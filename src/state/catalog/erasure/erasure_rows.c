@@ -76,6 +76,7 @@ static const struct field item_members[] = {
     OF_ITEM("erased-rows", U64, erased_rows),
     OF_ITEM("rewritten-files", U64, rewritten_files),
     OF_ITEM("rewritten-bytes", U64, rewritten_bytes),
+    OF_ITEM("outside-files", U64, outside_files),
     OF_ITEM("ended-ms", U64, ended_ms)};
 static const struct fields item_fields = {item_members, COUNTOF(item_members),
                                           "a table of an erasure", JSON_BYTES_MAX, STATUS_CORRUPT};

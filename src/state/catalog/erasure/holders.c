@@ -228,7 +228,7 @@ status erasure_purge_expired(struct catalog_context *context, struct erasure_ite
         struct catalog_dropped dropped;
         TRY(catalog_holding_get(context, warehouse, owners[i].id, &expired));
         /* A busy table always has later ones, which the erasure need not wait for. */
-        if (!owners[i].is_expired || !str_eq(expired.uuid, item->uuid) ||
+        if (!expired.is_expired || !str_eq(expired.uuid, item->uuid) ||
             (!is_first && expired.id > item->purged_through))
             continue;
         item->purged_through = u64_max(item->purged_through, expired.id);

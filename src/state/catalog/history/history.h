@@ -66,6 +66,13 @@ status history_reader_open(const struct catalog_context *context, uint32_t wareh
 status history_moved_to(struct catalog_context *context, uint32_t warehouse, uint64_t object,
                         hlc_stamp since, uint64_t *out_ids, size_t *out_count, bool *out_has_moved);
 
+/* Appends the id (uint64_t) of each table that has had the name, as far as the history reaches. */
+status history_tables_named(struct catalog_context *context, uint32_t warehouse,
+                            uint64_t namespace_id, struct str name, struct buf *out);
+/* Whether the table or view has ever left this namespace, or one that was below it. */
+status history_was_within(struct catalog_context *context, uint32_t warehouse, uint64_t object,
+                          uint64_t outer, bool *out);
+
 /* When the table or view was created; 0: before the history begins. */
 status history_created_ms(struct catalog_context *context, uint32_t warehouse, uint64_t object,
                           uint64_t *out);

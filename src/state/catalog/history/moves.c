@@ -149,3 +149,56 @@ status history_moved_to(struct catalog_context *context, uint32_t warehouse, uin
     *out_count = count;
     return OK;
 }
+
+/* --- earlier names --- */
+
+struct earlier {
+    struct catalog_context *context;
+    uint32_t warehouse;
+    uint64_t outer;
+    struct buf *ids;
+    bool was_within;
+};
+
+static status take_holder(void *user, const struct history_row *row, bool *out_is_enough)
+{
+    const struct earlier *earlier = user;
+    const struct json *json = NULL;
+    uint64_t id = 0;
+    (void)out_is_enough;
+    if (!row->was_there)
+        return OK;
+    TRY(rows__parse(earlier->context, row->before, &json));
+    TRY(rows__u64(earlier->context, json, "id", &id));
+    buf_append(earlier->ids, &id, sizeof(id));
+    return OK;
+}
+
+status history_tables_named(struct catalog_context *context, uint32_t warehouse,
+                            uint64_t namespace_id, struct str name, struct buf *out)
+{
+    const struct key key =
+        key_child(warehouse, catalog_kind_of(CATALOG_OBJECT_TABLE)->names, namespace_id, name);
+    TRY(history__each(context, &key, (hlc_stamp){0}, HISTORY_NOW, take_holder,
+                      &(struct earlier){context, .ids = out}));
+    return buf_finish(out, "the tables with a name", context->diag);
+}
+
+static status take_departure(void *user, const struct history_row *row, bool *out_is_enough)
+{
+    struct earlier *earlier = user;
+    TRY(history__is_within(earlier->context, earlier->warehouse, (hlc_stamp){row->stamp.value - 1},
+                           decode(row->before).from, earlier->outer, &earlier->was_within));
+    *out_is_enough = earlier->was_within;
+    return OK;
+}
+
+status history_was_within(struct catalog_context *context, uint32_t warehouse, uint64_t object,
+                          uint64_t outer, bool *out)
+{
+    const struct key key = history__move_key(warehouse, object);
+    struct earlier earlier = {context, warehouse, outer};
+    TRY(history__each(context, &key, (hlc_stamp){0}, HISTORY_NOW, take_departure, &earlier));
+    *out = earlier.was_within;
+    return OK;
+}
