@@ -200,6 +200,11 @@ def _(run: Run) -> None:
     assert said["removed-snapshots"] == run.size - 1 and said["freed-bytes"] > 0, said
 
 
+@operation("erase --dry-run", TABLE, only_reads=True)
+def _(run: Run) -> None:
+    expect(run.command("erase ns.t --where id=7 --dry-run")["tables"][0]["found"], rows=1)
+
+
 @operation("files why", TABLE, only_reads=True)
 def _(run: Run) -> None:
     expect(run.command(f"files why {run.table.data_files[-1]}")["named-by"][0], table="lake/ns.t")
@@ -285,6 +290,12 @@ def _(run: Run) -> None:
 @operation("turning on the Delta log", TABLE)
 def _(run: Run) -> None:
     run.count(lambda: run.lake.set("t", DELTA), lambda: delta_versions(run))
+
+
+@operation("erase --now", TABLE)
+def _(run: Run) -> None:
+    expect(run.command("erase ns.t --where id=7 --now --yes"), state="complete")
+    assert run.rows() == run.size - 1 and not run.store.exists(run.table.data_files[7])
 
 
 @operation("table rollback", TABLE)
