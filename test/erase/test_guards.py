@@ -4,10 +4,12 @@
 import pathlib
 
 import files
-from both import SHARED
+from both import SHARED, Formats
+from lake import refused
 from planted import (MARKER, PERSON, WHERE, audited, by_name, erase, fresh, holders, ids_of,
                      people, planted, status, until_complete)
 from waiting import until
+from world import World
 
 
 def test_erased_rows_do_not_come_back():
@@ -53,6 +55,42 @@ def test_a_restore_by_a_delta_client_is_erased_again():
     assert sorted(lake.as_delta("t")["id"].to_pylist()) == ids_of(lake, "t") == list(range(30))
     lake.admin.tarn("erase", "finish", report["id"], "--yes")
     assert holders(lake) == []
+
+
+def test_no_registration_brings_the_rows_back():
+    lake = fresh()
+    planted(lake)
+    route = f"/v1/{lake.warehouse}/namespaces/ns/register"
+    old = {"name": "again", "metadata-location": lake.table("t").metadata_location}
+    erase(lake, "ns.t")
+    with refused("from before the erasure"):
+        lake.admin.call("POST", route, old)
+    lake.catalog.drop_table("ns.t")
+    with refused("has not finished with it"):
+        lake.admin.call("POST", route, old)
+
+
+def test_a_take_over_does_not_bring_the_rows_back():
+    with Formats(World("--maintenance", "off")) as lake:
+        lake.catalog.create_namespace("ns")
+        for name in "t", "moved":
+            planted(lake, name)
+        lake.create("other", {}, people(1).schema)
+        lake.admin.tarn("point", "create", "before")
+        backup = lake.world.copied()
+        erase(lake, "ns.t", "ns.moved")
+        lake.admin.tarn("table", "move", "ns.moved", "--location", f"{lake.root}/elsewhere")
+        lake.table("other").append(people(1))
+        for name in "t", "moved", "other":  # A load waits for the table's metadata file.
+            lake.table(name)
+        lake.world.come_back(backup)
+        until(lambda: lake.admin.send("GET", f"/v1/{lake.warehouse}/namespaces").ok, "it serves")
+        lake.admin.tarn("warehouse", "take-over", lake.warehouse, "--discard-newer", "--yes")
+        assert ids_of(lake, "other") == []
+        for name in "t", "moved":
+            said = lake.admin.tarn("restore", "--to", "before", "--table", f"ns.{name}", "--yes",
+                                   code=4)
+            assert "erasure" in said and ids_of(lake, name) == list(range(30))
 
 
 def test_later_rows_are_not_erased_unasked():

@@ -196,6 +196,10 @@ def erase_outside(lake):
     assert "ns.c has the rows in files outside" in report["not-reached"][1]
     assert "except for" in lake.admin.tarn("erase", "status", report["id"])
 
+    for name in "d", "e":
+        planted(lake, name, {"write.metadata.path": f"{lake.root}/shared"})
+    assert "ns.d shares a folder" in erase(lake, "ns.d", "--dry-run")["not-reached"][0]
+
 
 def test_tables_that_have_had_the_name():
     lake = fresh()
@@ -215,6 +219,14 @@ def test_tables_that_have_had_the_name():
     assert by_name(report).keys() == {"t", "left"}
     assert any("b.alive has had a name" in each for each in report["not-reached"])
     assert holders(lake) and all("/alive-" in each for each in holders(lake))
+
+
+def test_a_copy_that_has_moved_is_named():
+    lake = fresh()
+    planted(lake)
+    lake.admin.tarn("table", "copy", "ns.t", "ns.copy")
+    lake.admin.tarn("table", "move", "ns.copy", "ns.moved")
+    assert "ns.moved has come from one of these" in erase(lake, "ns.t", "--now")["not-reached"][0]
 
 
 def test_only_the_unreferenced_manifests_with_the_rows_go():

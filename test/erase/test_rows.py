@@ -164,28 +164,44 @@ def test_a_filter_from_a_file_with_many_keys():
 
 def test_dropped_columns_are_searched():
     lake = fresh()
-    for name in "dropped", "again", "swapped":
+    for name in "dropped", "again", "renamed":
         planted(lake, name)
     nested = pa.table({"id": [1, 2], "who": [{"home": {"email": each}, "age": 1}
                                              for each in (MARKER, "other")]})
     lake.create("nested", {}, nested.schema).append(nested)
     lake.table("nested").update_schema().delete_column("who.home").commit()
+    lake.table("nested").update_schema().rename_column("who", "person").commit()
     lake.table("nested").update_schema().add_column(
-        ("who", "home"), StructType(NestedField(1, "email", StringType()))).commit()
+        ("person", "home"), StructType(NestedField(1, "email", StringType()))).commit()
     for name in "dropped", "again":
         lake.table(name).update_schema().delete_column("email").commit()
-    lake.table("swapped").update_schema().rename_column("email", "referrer").commit()
-    for name in "again", "swapped":
-        lake.table(name).update_schema().add_column("email", StringType()).commit()
+    lake.table("renamed").update_schema().rename_column("email", "referrer").commit()
+    lake.table("again").update_schema().add_column("email", StringType()).commit()
     lake.table("again").append(people(40, PERSON))
 
-    plan = lake.admin.json("erase", "ns.again", "--where", "email IS NULL", "--dry-run")
-    assert "once had other columns" in plan["not-reached"][0]
-    erase(lake, "ns.nested", "--now", where=f"who.home.email = '{MARKER}'")
-    erase(lake, "ns", "--now")
-    assert holders(lake) and all("/swapped-" in each for each in holders(lake))
+    for where, rows in (("email IS NULL", 31), (f"NOT (email != '{MARKER}' OR id < 0)", 2)):
+        plan = lake.admin.json("erase", "ns.again", "--where", where, "--dry-run")
+        assert by_name(plan)["again"]["found"]["rows"] == rows, where
+    erase(lake, "ns.nested", "--now", where=f"person.home.email = '{MARKER}'")
+    report = erase(lake, "ns", "--now")
+    assert "ns.renamed has the filter's columns under other names" in report["not-reached"][0]
+    assert holders(lake) and all("/renamed-" in each for each in holders(lake))
     assert [ids_of(lake, name) for name in ("dropped", "again", "nested")] == \
         [list(range(30)), [*range(30), 40], [2]]
+
+
+def test_a_dropped_column_does_not_match_the_rows_of_others():
+    lake = fresh()
+    rows = pa.table({"id": [1, 2], "a": [PERSON, 9], "b": [7, PERSON]})
+    for name in "swapped", "migrated":
+        lake.create(name, {}, rows.schema).append(rows)
+    lake.table("swapped").update_schema().rename_column("a", "seller").commit()
+    lake.table("swapped").update_schema().rename_column("b", "a").commit()
+    lake.table("swapped").update_schema().delete_column("seller").commit()
+    lake.table("migrated").update_schema().delete_column("a").commit()
+    lake.table("migrated").update_schema().rename_column("b", "a").commit()
+    erase(lake, "ns", "--now", where=f"a = {PERSON}")
+    assert ids_of(lake, "swapped") == ids_of(lake, "migrated") == [1]
 
 
 def test_one_filter_for_a_number_and_a_text():

@@ -33,6 +33,7 @@ struct take_over {
     struct buf found;  /* struct found: tables that are imported or have unknown commits */
     struct buf purged; /* struct str: dropped tables whose files will be deleted */
     size_t checked, imported, newer, diverged, unfinished, refused, lost;
+    size_t revived; /* Giving up their commits would bring erased rows back. */
 };
 
 static struct str path_of(const struct take_over *self, const char *rest)
@@ -51,6 +52,11 @@ static bool is_chosen(const struct take_over *self, struct str name)
         if (text != NULL && fnmatch(patterns[i], text, 0) == 0)
             return true;
     return count == 0;
+}
+
+static bool is_erased(const struct found *found)
+{
+    return json_bool_or(found->table, "has-later-erasure", false);
 }
 
 static int take_table(void *context, const struct json *table)
@@ -84,6 +90,7 @@ static int take_table(void *context, const struct json *table)
     self->newer += found.continues && found.refusal.size == 0;
     self->refused += found.refusal.size > 0;
     self->lost += found.is_lost;
+    self->revived += is_erased(&found) && (!found.continues || found.refusal.size > 0);
     self->diverged += found.newer.size > 0 && !found.continues;
     buf_append(&self->found, &found, sizeof(found));
     return CLI_OK;
@@ -143,6 +150,11 @@ static void print_reasons(const struct take_over *self)
 {
     for (size_t i = 0; i < BUF_COUNT(self->found, struct found); i++) {
         const struct found *found = &BUF_ITEMS(self->found, struct found)[i];
+        if (is_erased(found))
+            fprintf(self->cli->err,
+                    "%.*s: An erasure has removed rows since the backup, so --discard-newer does "
+                    "not apply to this table\n",
+                    STR_ARG(found->name));
         if (found->refusal.size > 0)
             fprintf(self->cli->err, "%.*s: %.*s\n", STR_ARG(found->name), STR_ARG(found->refusal));
     }
@@ -189,6 +201,12 @@ static int decide(const struct take_over *self, bool *out_registers)
     bool gives_up = args_has(cli->args, "discard-newer");
     *out_registers = args_has(cli->args, "register-newer") ||
                      (self->newer > 0 && !gives_up && asks_to_register(self));
+    if (self->revived > 0)
+        return print_problem(
+            cli, CLI_FAILURE, "nothing was taken over",
+            "giving up the newer commits of some tables would bring erased rows back",
+            "take the newest metadata file of each with `tarn table register "
+            "--overwrite`, or drop these tables");
     if (self->newer > 0 && !*out_registers && !gives_up)
         return print_problem(
             cli, CLI_FAILURE, "nothing was taken over",
@@ -257,7 +275,7 @@ static int settle_own(struct take_over *self, const struct found *found, struct 
  * table. */
 static int settle(struct take_over *self, const struct found *found, bool registers)
 {
-    bool keeps = registers && found->continues && found->refusal.size == 0;
+    bool keeps = (registers || is_erased(found)) && found->continues && found->refusal.size == 0;
     bool replaces = keeps && (!found->is_own || found->moved_to.size > 0);
     int exit_code = CLI_OK;
     if (found->is_own && (keeps || json_bool_or(found->table, "has-delta-log", false)))

@@ -265,10 +265,11 @@ static status after_check(struct stepping *self, const struct json *found)
     TRY(go_to(self, ERASURE_WAIT));
     if (self->item.tries < 2 || ranges.size > 0)
         return pause_item(self);
-    return have_problem(self, STR("Files that no snapshot of the table references may have the "
-                                  "rows, and could not be deleted. `tarn table borrowers` names "
-                                  "other tables that need them, and `tarn files ls` the paths that "
-                                  "were restored"));
+    return have_problem(self,
+                        STR("Files that no snapshot of the table references may have the rows, and "
+                            "could not be deleted. `tarn table borrowers` names other tables that "
+                            "need them, `tarn files ls` the paths that were restored, and `tarn "
+                            "undrop list` a dropped table that had the same folder"));
 }
 
 static status after_dropped(struct stepping *self, const struct json *found)
@@ -279,10 +280,12 @@ static status after_dropped(struct stepping *self, const struct json *found)
         return go_to(self, ERASURE_PURGE);
     if (files == 0)
         return go_to(self, ERASURE_DONE);
-    TRY(TEXT_PRINTF(self->catalog->arena, problem, self->catalog->diag,
-                    "The table is gone, but %" PRIu64 " files remain in %.*s. Run `tarn undrop "
-                    "purge` if it was dropped without a purge, and else delete them by hand",
-                    files, STR_ARG(self->item.location)));
+    TRY(TEXT_PRINTF(
+        self->catalog->arena, problem, self->catalog->diag,
+        "The table is gone, but %" PRIu64
+        " files remain in %.*s. `tarn files why` says whether another table needs one. Erase the "
+        "rows there, or run `tarn undrop purge` if the table was dropped without a purge",
+        files, STR_ARG(self->item.location)));
     return have_problem(self, problem);
 }
 
@@ -428,7 +431,7 @@ static status find_table(struct stepping *self, bool *out_is_same)
         item->is_dropped = is_dropped;
         item->step = self->erasure.state == ERASURE_PLAN ? ERASURE_SURVEY : ERASURE_ERASE;
         item->may_purge = is_dropped && !is_writable(self);
-        item->was_kept = false;
+        item->was_kept = item->is_unmarked = false;
         item->tries = item->purged_through = 0;
     }
     if (is_dropped)

@@ -40,11 +40,11 @@ bool erased_next(struct str *in_mark, struct erased_entry *out);
 void erased_write(const struct erased_entry *entry, struct buf *mark);
 /* The entry of an erasure. Its id is 0 if the mark has none. */
 struct erased_entry erased_entry_of(struct str mark, uint64_t id);
+/* An erasure that has removed rows by `mark`, and is later than all in `other`; 0: none. */
+uint64_t erased_later(struct str mark, struct str other);
 /* The first erasure that names the position; 0: none. */
 uint64_t erased_by(struct str mark, uint64_t position);
 
-/* So many earlier meanings of a filter's column names are searched too. */
-enum { ERASED_SCHEMAS_MAX = 16 };
 /* A writer may still commit an unreferenced file that is younger, so such a file is searched. */
 #define ERASED_WRITER_MS (UINT64_C(3600) * 1000)
 /* What a file in a table's folder can hold. */

@@ -258,7 +258,7 @@ static void write_result(const struct erase *self, const struct pass *pass)
                    {"guest-files", self->guest_files},
                    {"position-files", self->position_files},
                    {"other-files", self->other_files},
-                   {"shared-folders", !json_bool_or(self->order, "is-alone", false)},
+                   {"shared-folders", json_bool_or(self->order, "shares-folders", false)},
                    {"partition-columns", erase_partition_columns(self)},
                    {"through", pass->through},
                    {"erased-rows", self->erased_rows},

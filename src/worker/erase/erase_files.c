@@ -109,8 +109,8 @@ static status read_rows(struct erase *self, struct engine_read read, struct diag
 {
     const struct erase_filter *filter = &self->filter;
     read.schema = filter->schema;
-    read.earlier = filter->earlier;
-    read.earlier_count = filter->earlier_count;
+    read.earlier = filter->dropped.schemas;
+    read.earlier_count = filter->dropped.count;
     read.columns = filter->columns;
     read.column_count = filter->column_count;
     read.name_mapping = filter->name_mapping;

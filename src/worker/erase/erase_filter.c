@@ -143,53 +143,35 @@ static status open_messages(const struct scan_binder *binder, const struct table
 }
 
 /* A dropped column may have the name of a present one, but the engine needs different names. */
-static status add_dropped(struct scan_binder *binder, size_t first, struct erase_filter *filter)
+static status add_bound(struct scan_binder *binder, const struct schema_field *field,
+                        struct erase_filter *filter)
 {
-    for (size_t i = first; i < binder->predicate_count; i++) {
-        struct schema_field *field = NULL;
-        TRY(ALLOCATE(binder->arena, field, 1, binder->diag));
-        *field = *binder->predicates[i]->field;
-        TRY(TEXT_PRINTF(binder->arena, field->name, binder->diag, "%.*s with the id %d",
+    struct schema_field *renamed = NULL;
+    if (schema_field_by_id(filter->schema, field->id) == NULL) {
+        TRY(ALLOCATE(binder->arena, renamed, 1, binder->diag));
+        *renamed = *field;
+        TRY(TEXT_PRINTF(binder->arena, renamed->name, binder->diag, "%.*s with the id %d",
                         STR_ARG(field->name), field->id));
-        add_column(filter, field);
     }
-    return OK;
-}
-
-/* A row also matches by the columns that had the filter's names before they were dropped. */
-static status bind_earlier(struct scan_binder *binder, const struct json *where,
-                           const struct json *list, const struct table *table,
-                           struct erase_filter *filter)
-{
-    const struct json *fields = NULL;
-    for (struct json_iter iter = json_iter(list);
-         filter->earlier_count < COUNTOF(filter->earlier) && json_next(&iter, NULL, &fields);) {
-        const size_t first = binder->predicate_count;
-        struct scan_expr *either = NULL;
-        struct schema *schema = NULL;
-        TRY(read_schema(fields, table, binder->arena, binder->diag, &schema));
-        binder->schema = filter->earlier[filter->earlier_count++] = schema;
-        TRY(ALLOCATE(binder->arena, either, 1, binder->diag));
-        *either = (struct scan_expr){SCAN_OR, filter->expr};
-        TRY(scan_expr_parse(binder, where, &either->right));
-        filter->expr = either;
-        TRY(add_dropped(binder, first, filter));
-    }
+    add_column(filter, renamed != NULL ? renamed : field);
     return OK;
 }
 
 static status bind_all(struct scan_binder *binder, const struct json *order,
-                       const struct table *table, struct erase_filter *filter)
+                       struct erase_filter *filter)
 {
-    const struct json *where = NULL;
-    TRY(scan_where_parse(binder->arena, json_text(order, "where"), binder->diag, &where));
-    TRY(scan_expr_parse(binder, where, &filter->expr));
-    if (filter->has_messages)
-        return OK;
-    for (size_t i = 0; i < binder->predicate_count; i++)
-        add_column(filter, binder->predicates[i]->field);
-    return bind_earlier(binder, where, json_get(json_get(order, "fields"), "earlier"), table,
-                        filter);
+    const struct json *json = NULL;
+    for (struct json_iter iter = json_iter(json_get(json_get(order, "fields"), "dropped"));
+         filter->dropped.count < SCAN_DROPPED_MAX && json_next(&iter, NULL, &json);) {
+        struct schema *schema = NULL;
+        TRY(schema_parse(binder->arena, json, binder->diag, &schema));
+        filter->dropped.schemas[filter->dropped.count++] = schema;
+    }
+    TRY(scan_where_parse(binder->arena, json_text(order, "where"), binder->diag, &json));
+    TRY(scan_dropped_bind(binder, json, &filter->dropped, &filter->expr));
+    for (size_t i = 0; i < binder->predicate_count && !filter->has_messages; i++)
+        TRY(add_bound(binder, binder->predicates[i]->field, filter));
+    return OK;
 }
 
 status erase_filter_open(const struct json *order, const struct table *table, struct arena *arena,
@@ -203,7 +185,7 @@ status erase_filter_open(const struct json *order, const struct table *table, st
     TRY(read_schema(json_get(order, "fields"), out->has_messages ? NULL : table, arena, diag,
                     &schema));
     binder.schema = out->schema = schema;
-    if (!is_ok(bind_all(&binder, order, table, out)))
+    if (!is_ok(bind_all(&binder, order, out)))
         return FAIL(diag, ILLEGAL_ARGUMENT,
                     "The filter does not fit the table's columns any more. Cancel the erasure, and "
                     "begin a new one");

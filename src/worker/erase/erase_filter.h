@@ -6,8 +6,8 @@
  * A comparison with null is not true, as in SQL. A pipeline's rejected table has whole messages in
  * place of the columns, so there the filter's values are searched in the text of each message.
  */
-#include "table/iceberg/erased.h"
 #include "table/iceberg/table.h"
+#include "table/scan/dropped.h"
 #include "table/scan/filter.h"
 #include "worker/duckdb/read_rows.h"
 
@@ -20,8 +20,7 @@ struct erase_filter {
 
     /* What to read of a file. */
     const struct schema *schema;
-    const struct schema *earlier[ERASED_SCHEMAS_MAX]; /* with dropped columns */
-    size_t earlier_count;
+    struct scan_dropped dropped;
     const struct schema_field *columns[ENGINE_READ_COLUMNS_MAX];
     size_t column_count;
     struct str name_mapping;

@@ -38,6 +38,7 @@ struct finding {
     struct hash_table former; /* by id: the tables that have had one of the names */
     struct buf namespaces;    /* of uint64_t: the ids of those that are named */
     struct buf copies;        /* of struct copy_seen */
+    struct buf moved;         /* likewise: the tables in use that a move has made */
     size_t unnoted;
 };
 
@@ -160,17 +161,24 @@ static status fit_filter(struct finding *self, const struct table_seen *table, b
     TRY(erasure_fit_filter(&one, self->scope, table->place, &fit));
     TRY(TEXT_COPY(self->context->arena, *out, fit.fields, one.diag));
     TRY(catalog__dotted(&one, &table->ident, &name));
-    if (is_needed && fit.misfit.size > 0 && (out->size == 0 || fit.has_other_types))
+    if (is_needed && out->size == 0)
         return FAIL(one.diag, ILLEGAL_ARGUMENT, "The filter does not fit %.*s: %.*s", STR_ARG(name),
                     STR_ARG(fit.misfit));
     if (fit.has_other_types)
         TRY(note(self, &table->ident,
                  "has the filter's columns with other types. Erase its rows with a filter of its "
                  "own, or write the values in quotes"));
-    if (fit.skips_dropped)
+    if (fit.has_other_names && !fit.skips_dropped)
         TRY(note(
             self, &table->ident,
-            "once had other columns with the filter's names, which this filter cannot search"));
+            table->is_dropped
+                ? "is dropped, and has the filter's columns under other names. Erase its rows by "
+                  "those names"
+                : "has the filter's columns under other names now. Erase its rows by those names"));
+    if (fit.skips_dropped)
+        TRY(note(self, &table->ident,
+                 "has dropped a column with one of the filter's names but another type, which was "
+                 "not searched"));
     return OK;
 }
 
@@ -238,7 +246,8 @@ static status take(struct finding *self, const struct table_seen *table, enum er
 
 /* --- all tables --- */
 
-static status remember(struct finding *self, const struct table_seen *table, struct str source)
+static status remember(struct finding *self, const struct table_seen *table, struct str source,
+                       struct buf *out)
 {
     struct catalog_context one = in_arena(self, &self->one);
     struct arena *arena = self->context->arena;
@@ -250,8 +259,8 @@ static status remember(struct finding *self, const struct table_seen *table, str
     for (size_t i = 0; i < table->ident.level_count; i++)
         TRY(TEXT_COPY(arena, levels[i], table->ident.levels[i], one.diag));
     copy.table.ident.levels = levels;
-    buf_append(&self->copies, &copy, sizeof(copy));
-    return buf_finish(&self->copies, "the copies of tables", one.diag);
+    buf_append(out, &copy, sizeof(copy));
+    return buf_finish(out, "the copies of tables", one.diag);
 }
 
 static status remember_copy(struct finding *self, const struct table_seen *table)
@@ -260,14 +269,17 @@ static status remember_copy(struct finding *self, const struct table_seen *table
     const struct key key =
         key_part(table->place.warehouse, KEY_TABLE, table->place.table, PART_PROPERTIES);
     const struct json *properties = NULL;
+    struct table_header header;
     struct str lineage;
     TRY(rows__get(&one, &key, &properties));
     if (json_text(properties, COPY_PROPERTY_OF).size > 0)
-        TRY(remember(self, table, json_text(properties, COPY_PROPERTY_OF)));
-    if (!table->is_dropped)
+        TRY(remember(self, table, json_text(properties, COPY_PROPERTY_OF), &self->copies));
+    TRY(table__header_get(one.view, one.arena, table->place.warehouse, table->place.table, one.diag,
+                          &header));
+    if (!table->is_dropped && header.origin.id == 0)
         return OK;
     TRY(lineage_of(&one, table->place, &lineage));
-    return remember(self, table, lineage);
+    return remember(self, table, lineage, table->is_dropped ? &self->copies : &self->moved);
 }
 
 static status look_at(struct finding *self, const struct table_seen *table)
@@ -412,6 +424,20 @@ static status take_copies(struct finding *self)
     return OK;
 }
 
+static status note_moved(struct finding *self)
+{
+    for (size_t i = 0; i < BUF_COUNT(self->moved, struct copy_seen); i++) {
+        const struct copy_seen *moved = &BUF_ITEMS(self->moved, struct copy_seen)[i];
+        const struct erasure_place place = moved->table.place;
+        if (hash_table_find_text(&self->uuids, moved->source) != NULL &&
+            hash_table_find(&self->taken, (struct hash128){place.table, place.warehouse}) == NULL)
+            TRY(note(self, &moved->table.ident,
+                     "has come from one of these tables by a move, and is a table of its own now. "
+                     "Erase its rows too"));
+    }
+    return OK;
+}
+
 static status refuse_nothing(const struct finding *self)
 {
     const struct buf *notes = &self->scope->notes;
@@ -440,6 +466,7 @@ static status find_all(struct finding *self)
     TRY(note_left_files(self));
     TRY(take_rejected(self));
     TRY(take_copies(self));
+    TRY(note_moved(self));
     if (self->unnoted > 0) {
         TRY(TEXT_PRINTF(context->arena, rest, context->diag,
                         "%zu further tables are out of reach for the same reasons.",
@@ -458,6 +485,7 @@ status erasure_scope_find(struct catalog_context *context, struct erasure_scope 
                            .uuids = {.arena = context->arena, .item_bytes = sizeof(size_t)},
                            .former = {.arena = context->arena},
                            .namespaces = rows__buf(context),
+                           .moved = rows__buf(context),
                            .copies = rows__buf(context)};
     scope->items = scope->notes = scope->columns = rows__buf(context);
     arena_init(&self.page, allocator_heap(), SCRATCH_BYTES);

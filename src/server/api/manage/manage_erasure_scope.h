@@ -27,10 +27,11 @@ status erasure_scope_find(struct catalog_context *context, struct erasure_scope 
 
 /* How the filter fits one table. */
 struct erasure_fit {
-    struct str fields;    /* as in struct erasure_item; empty: no schema fits */
-    struct str misfit;    /* why the current schema does not; it may quote the filter */
-    bool has_other_types; /* That schema has all the columns, though. */
-    bool skips_dropped;   /* Dropped columns have the filter's names, and are not in `fields`. */
+    struct str fields;    /* as in struct erasure_item; empty: the filter does not fit */
+    struct str misfit;    /* why not; it may quote the filter */
+    bool has_other_types; /* The table has all the columns, though. */
+    bool has_other_names; /* Only an earlier schema has them. */
+    bool skips_dropped;   /* A dropped column has one of the names, and cannot be searched. */
 };
 /* manage_erasure_fit.c. The texts are in the context's arena. */
 status erasure_fit_filter(struct catalog_context *context, const struct erasure_scope *scope,

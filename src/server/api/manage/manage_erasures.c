@@ -298,6 +298,7 @@ static status write_folders(struct catalog_context *context, const struct erasur
     struct buf shared = rows__buf(context);
     struct catalog_warehouse warehouse;
     bool is_alone = false;
+    bool has_shared = false;
     TRY(catalog_warehouse_by_id(context, item->place.warehouse, &warehouse));
     TRY(catalog_own_folders(context, &warehouse, item->place.table, &folders, &shared, &is_alone));
     jw_put_bool(w, "is-alone", is_alone);
@@ -315,8 +316,10 @@ static status write_folders(struct catalog_context *context, const struct erasur
                                     &is_foreign));
         if (!is_foreign)
             jw_str(w, folder);
+        has_shared |= is_foreign;
     }
     jw_end(w);
+    jw_put_bool(w, "shares-folders", has_shared || !is_alone);
     return OK;
 }
 

@@ -10,6 +10,7 @@
 #include "server/background/removal/newer_metadata.h"
 #include "state/catalog/copy/copy.h"
 #include "state/catalog/delta/delta.h"
+#include "state/catalog/erasure/erasure.h"
 #include "state/catalog/hive/hive.h"
 #include "state/catalog/ident.h"
 #include "state/catalog/names.h"
@@ -97,6 +98,18 @@ static status write_verdict(struct catalog_context *context, struct object_store
 }
 
 /* What a take-over by an earlier state of the table's own catalog would do. */
+static status write_erasure(struct catalog_context *context, struct object_store *store,
+                            struct erasure_place table, struct str file, struct json_writer *w)
+{
+    const struct json *metadata = NULL;
+    struct str own;
+    TRY(erasure_mark_get(context, table, &own));
+    TRY(metadata_file_read(store, file, context->arena, context->diag, &metadata));
+    if (erased_later(json_text(json_get(metadata, "properties"), ERASED_PROPERTY), own) != 0)
+        jw_put_bool(w, "has-later-erasure", true);
+    return OK;
+}
+
 static status write_outcome(struct catalog_context *context, struct object_store *store,
                             const struct catalog_warehouse *warehouse,
                             const struct catalog_named *table, const struct newer_metadata *newer,
@@ -109,11 +122,14 @@ static status write_outcome(struct catalog_context *context, struct object_store
     jw_put_bool(w, "has-delta-log",
                 warehouse->role == ROLE_WRITABLE &&
                     (log.mode != DELTA_OFF || newer->has_delta_log));
+    if (newer->moved_to.size > 0)
+        TRY(newer_metadata_follow(context, store, warehouse, newer->moved_to, &file));
+    TRY(write_erasure(context, store, (struct erasure_place){warehouse->id, table->id},
+                      file.size > 0 ? file : newer->location, w));
     if (newer->moved_to.size == 0)
         return newer->continues
                    ? write_verdict(context, store, warehouse, &table->ident, newer->location, w)
                    : OK;
-    TRY(newer_metadata_follow(context, store, warehouse, newer->moved_to, &file));
     jw_put_str(w, "moved-to", newer->moved_to);
     jw_put_nonempty(w, "moved-metadata-location", file);
     return OK;

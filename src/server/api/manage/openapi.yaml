@@ -2662,7 +2662,7 @@ components:
       "type": "object"
       description: "What a worker needs for one table of an erasure."
       additionalProperties: true
-      required: ["where", "table-uuid", "ranges", "fields", "removes", "has-messages", "has-delta-log", "is-alone", "since-ms", "folders", "guest-folders"]
+      required: ["where", "table-uuid", "ranges", "fields", "removes", "has-messages", "has-delta-log", "is-alone", "shares-folders", "since-ms", "folders", "guest-folders"]
       properties:
         "where": {"type": "string"}
         table-uuid: {"type": "string"}
@@ -2672,6 +2672,7 @@ components:
         has-messages: {"type": "boolean"}
         has-delta-log: {"type": "boolean"}
         is-alone: {"type": "boolean"}
+        shares-folders: {"type": "boolean"}
         since-ms: {"type": "integer", "format": "int64"}
         folders: {"type": "array", "items": {"type": "string"}}
         guest-folders: {"type": "array", "items": {"type": "string"}, "description": "These are the folders of write.data.path and write.metadata.path that no other table uses."}
@@ -4160,6 +4161,7 @@ components:
         metadata-location: {"type": "string", "description": "It is present if the folder has a newer metadata file than the catalog knows."}
         newer-metadata-location: {"type": "string", "description": "It is present if the folder has a newer metadata file than the catalog knows."}
         continues: {"type": "boolean", "description": "It is true if the newer file builds on the catalog's version."}
+        has-later-erasure: {"type": "boolean", "description": "An erasure has removed rows in the newer commits, so they must not be given up."}
         is-own: {"type": "boolean", "description": "It is true if a later state of this catalog has written the newer file. Such a table is settled by `newer` in a take-over."}
         has-delta-log: {"type": "boolean", "description": "Such a table needs one commit after the take-over, which may be empty."}
         refusal: {"type": "string", "description": "It says why the newer commits cannot be kept."}

@@ -58,12 +58,13 @@ struct erasure_item {
     struct str name; /* JSON with "namespace" and "table", as it was last seen */
     struct str uuid, location;
     uint64_t role, step;
-    bool is_blind;   /* It gets no filter, so it is neither rewritten nor scanned. */
-    bool is_dropped; /* when it was last seen */
-    bool may_purge;  /* It was dropped when the plan was made, so the user has agreed to that. */
-    bool was_kept;   /* Its drop would have left its files, but for the erasure. */
-    /* JSON: a schema with the top-level fields that the filter uses. Its member "earlier" has more
-     * such schemas, in which the names stand for dropped columns. */
+    bool is_blind;    /* It gets no filter, so it is neither rewritten nor scanned. */
+    bool is_unmarked; /* It has joined blind as a dropped table, so its branches have the rows. */
+    bool is_dropped;  /* when it was last seen */
+    bool may_purge;   /* It was dropped when the plan was made, so the user has agreed to that. */
+    bool was_kept;    /* Its drop would have left its files, but for the erasure. */
+    /* JSON: a schema with the top-level fields that the filter uses. Its member "dropped" has the
+     * schemas of struct scan_dropped. */
     struct str fields;
 
     uint64_t task;    /* that works on the step; 0: none */
@@ -151,6 +152,21 @@ status erasure__check_branch(struct table_edit *edit, int64_t snapshot);
  * that it had, or those of the table whose place it takes; NULL: none. ILLEGAL_ARGUMENT: these name
  * a later erasure. */
 status erasure__adopt(struct table_edit *edit, struct str mark, const struct json *replaced);
+
+/* --- returns.c --- */
+
+/* Refuses to restore a table whose rows could not be erased again. */
+status erasure__check_undrop(struct catalog_context *context, struct erasure_place place);
+/* Refuses metadata that would bring the erased rows of another table back. `replaced` is the table
+ * whose place it takes; 0: none. */
+status erasure__check_register(struct catalog_context *context,
+                               const struct catalog_warehouse *warehouse,
+                               const struct json *metadata, uint64_t replaced);
+/* In a take-over, a moved table replaces its old self, which then joins the erasures that it has
+ * missed. */
+status erasure__join_replaced(struct catalog_context *context,
+                              const struct catalog_warehouse *warehouse,
+                              const struct json *metadata, uint64_t replaced);
 
 /* --- follow.c --- */
 

@@ -58,6 +58,7 @@ static const struct field item_members[] = {
     FIELD_CHOICE_OF(struct erasure_item, "role", role, FIELD_NEEDED, roles),
     FIELD_CHOICE_OF(struct erasure_item, "step", step, FIELD_NEEDED, steps),
     OF_ITEM("is-blind", BOOL, is_blind),
+    OF_ITEM("is-unmarked", BOOL, is_unmarked),
     OF_ITEM("is-dropped", BOOL, is_dropped),
     OF_ITEM("may-purge", BOOL, may_purge),
     OF_ITEM("was-kept", BOOL, was_kept),

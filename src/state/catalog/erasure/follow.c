@@ -112,7 +112,8 @@ status erasure_describe_dropped(struct catalog_context *context, uint32_t wareho
 static status join_if_same(struct catalog_context *context, const struct catalog_dropped *dropped,
                            const struct erased_entry *entry, struct str uuid)
 {
-    struct erasure_item item = {.place = {dropped->warehouse, dropped->id}, .may_purge = true};
+    struct erasure_item item = {
+        .place = {dropped->warehouse, dropped->id}, .is_unmarked = true, .may_purge = true};
     struct standby_origin origin;
     if (dropped->kind != CATALOG_OBJECT_TABLE || dropped->is_hive || dropped->is_snapshots)
         return OK;

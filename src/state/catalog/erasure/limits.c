@@ -14,8 +14,8 @@ static const struct {
                        "Spark's rewrite_position_delete_files, and expire the older snapshots"},
     {"other-files", "has unreferenced files that were not searched, because their format is "
                     "unknown or no worker may list their folder"},
-    {"shared-folders",
-     "shares its folder with another table, so only the files of its snapshots were searched"},
+    {"shared-folders", "shares a folder with another table, where its unreferenced files and old "
+                       "manifests are neither searched nor deleted"},
     {"partition-columns",
      "is partitioned by a column of the filter. So the value stays in the names of empty folders "
      "on a file system, in the journal for 90 days, and in any partition summaries of old metadata "

@@ -143,18 +143,13 @@ status erasure__check_snapshot(struct table_edit *edit, const struct json *snaps
 
 static status refuse_older(struct table_edit *edit, struct str own, struct str mark)
 {
-    uint64_t newest = 0;
-    struct erased_entry entry;
-    while (erased_next(&mark, &entry))
-        newest = u64_max(newest, entry.id);
-    while (erased_next(&own, &entry))
-        if (entry.id > newest && entry.ranges.size > 0)
-            return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
-                        "Cannot replace %.*s: the erasure %" PRIu64 " has removed rows from it, "
-                        "and its replacement may still have them. Run the same `tarn erase` on "
-                        "the source first",
-                        STR_ARG(str_cut(edit->place->dotted, 200)), entry.id);
-    return OK;
+    const uint64_t id = erased_later(own, mark);
+    if (id == 0)
+        return OK;
+    return FAIL(edit->context->diag, ILLEGAL_ARGUMENT,
+                "Cannot replace %.*s: the erasure %" PRIu64 " has removed rows from it, and its "
+                "replacement may still have them. Run the same `tarn erase` on the source first",
+                STR_ARG(str_cut(edit->place->dotted, 200)), id);
 }
 
 status erasure__adopt(struct table_edit *edit, struct str mark, const struct json *replaced)

@@ -60,6 +60,8 @@ status catalog_undrop(struct catalog_context *context, struct str warehouse, uin
         TRY(table__check_undrop(context, &place, id));
         TRY(locations__return(context, &found, id));
         TRY(left_files__forget(context, found.id, id));
+        if (found.role == ROLE_WRITABLE)
+            TRY(erasure__check_undrop(context, (struct erasure_place){found.id, id}));
         TRY(erasure_wake(context, (struct erasure_place){found.id, id}));
     }
     TRY(dropped.is_hive ? hive__restore(context, &place, &dropped)

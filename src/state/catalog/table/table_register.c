@@ -712,6 +712,7 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     TRY(json_parse_document(context->arena, metadata_file, context->diag, &reg.root));
     if (!json_is(reg.root, JSON_OBJECT))
         return FAIL(context->diag, INVALID, "Cannot parse metadata from a non-object");
+    TRY(erasure__check_register(context, &place->warehouse, reg.root, old_id));
     TRY(catalog__next_id(context, place->warehouse.id, &id));
     TRY(hold__check(context, place->warehouse.id, id));
     table__edit_create(edit, context, place, id, TABLE_FORMAT_DEFAULT);
@@ -730,6 +731,8 @@ status table__register(struct catalog_context *context, const struct catalog__pl
     TRY(commit_check__inherit(context, place->warehouse.id, id, edit->now.uuid));
     if (old_id != 0)
         TRY(take_over(edit, old_id));
+    if (old_id != 0)
+        TRY(erasure__join_replaced(context, &place->warehouse, reg.root, old_id));
     TRY(table__respond_header(context, place, id, &edit->now, true, false, out));
     *out_id = id;
     return OK;
