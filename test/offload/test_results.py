@@ -137,3 +137,22 @@ def test_a_history_does_not_read_each_manifest_for_each_version():
         reads = [each.path for each in lake.store.exchanges
                  if each.method == "GET" and each.path.endswith("-m0.avro")]
         assert until_tasks(lake, "import-table") and len(reads) <= 2 * len(set(reads))
+
+
+def test_an_engines_deletions_do_not_hold_up_later_ones():
+    """The engine deletes the files of the snapshot that it expires, while tarn still keeps it."""
+    for workers in 0, 1:
+        with watched(workers=workers, limit=1) as lake:
+            lake.set_window(0)
+            table, data = lake.create("t", {}), []
+            for number in range(3):
+                table.overwrite(rows(number, number + 10))
+                data += [each.file.file_path for each in table.scan().plan_files()]
+            first = table.snapshots()[0]
+            table.maintenance.expire_snapshots().by_id(first.snapshot_id).commit()
+            files.remove(first.manifest_list)
+            lake.tarn("table", "expire", "ns.t", "--older-than", "1ms", "--grace", "1ms", "--yes")
+            until(lambda data=data: not files.exists(data[1]), "the second file is deleted", 20)
+            assert files.exists(data[2])
+            said = lake.world.said()
+            assert ("offload.begun" in said) == bool(workers) and "removal.taken_back" not in said

@@ -200,7 +200,12 @@ static status add_entry(struct snapshot_walk *walk, const struct walk_step *step
 static status take_fault(struct snapshot_walk *walk, const struct walk_step *step,
                          const struct walk_fault *fault)
 {
+    const struct referenced_files *referenced = walk->context;
     enum status_class class_ = status_class_of(fault->result.code);
+    if (class_ == CLASS_NOT_FOUND && referenced->adds_expired) {
+        snapshot_walk_forget(walk, step->location); /* A table that needs it too must miss it. */
+        return OK;
+    }
     if (class_ != CLASS_DENIED && class_ != CLASS_INVALID && class_ != CLASS_NOT_FOUND)
         return snapshot_walk_fail(walk, fault);
     bool is_short = fault->harm >= WALK_CUT && step->list_entry != NULL;
@@ -216,14 +221,26 @@ status referenced_files_pass_over(struct referenced_files *referenced, struct st
     return add_name(referenced, location, KNOWN_KINDS);
 }
 
+static status add_some(struct referenced_files *referenced, const struct catalog_file *files,
+                       size_t count, bool are_expired)
+{
+    referenced->adds_expired = are_expired;
+    for (size_t i = 0; i < count; i++)
+        if (files[i].is_expired == are_expired)
+            TRY(files[i].kind == CATALOG_FILE_MANIFEST ||
+                        files[i].kind == CATALOG_FILE_MANIFEST_LIST
+                    ? warehouse_walk_add(&referenced->walk, &files[i])
+                    : add_name(referenced, files[i].location, KNOWN_KINDS));
+    return snapshot_walk_flush(&referenced->walk);
+}
+
+/* An engine with keys of its own deletes the files of the snapshots that it expires. Nobody can
+ * read those snapshots then, so their missing files leave no doubt. */
 status referenced_files_add(struct referenced_files *referenced, const struct catalog_file *files,
                             size_t count)
 {
-    for (size_t i = 0; i < count; i++)
-        TRY(files[i].kind == CATALOG_FILE_MANIFEST || files[i].kind == CATALOG_FILE_MANIFEST_LIST
-                ? warehouse_walk_add(&referenced->walk, &files[i])
-                : add_name(referenced, files[i].location, KNOWN_KINDS));
-    return snapshot_walk_flush(&referenced->walk);
+    TRY(add_some(referenced, files, count, false));
+    return add_some(referenced, files, count, true);
 }
 
 void referenced_files_look_again(struct referenced_files *referenced)

@@ -53,6 +53,7 @@ struct referenced_files {
     struct name_set known;  /* the first few data files, manifests and lists in `folder` */
     size_t known_counts[KNOWN_KINDS];
     bool has_outside; /* `files` also has last segments */
+    bool adds_expired;
     bool unsure;
     struct str why; /* why it is unsure; in `text` */
     char text[600];

@@ -501,6 +501,7 @@ struct catalog_file {
      * checked: see table_files.c. */
     uint64_t total_data_files, total_delete_files;
     uint64_t list_bytes, manifests; /* from its snapshot's facts; 0: it has none */
+    bool is_expired; /* Only expired snapshots need it. catalog_files_next does not set this. */
 };
 struct catalog_files;
 /* Reader, arena and job must outlive *out. It needs the memory of the largest row. A file may be

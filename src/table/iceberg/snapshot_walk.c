@@ -83,6 +83,11 @@ static status note_seen(struct snapshot_walk *walk, struct str location, bool *o
     return hash_table_add(&walk->seen, hash128(location, 0), walk->diag, NULL, out_is_new);
 }
 
+void snapshot_walk_forget(struct snapshot_walk *walk, struct str location)
+{
+    hash_table_remove(&walk->seen, hash128(location, 0));
+}
+
 status snapshot_walk_pass_over(struct snapshot_walk *walk, struct str location)
 {
     prepare(walk);

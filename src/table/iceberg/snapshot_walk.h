@@ -87,6 +87,8 @@ status snapshot_walk_flush(struct snapshot_walk *walk);
 /* Treats a list or a manifest as if it had been visited. A walk remembers a million files. Beyond
  * that it begins anew, so hooks may get a file again. */
 status snapshot_walk_pass_over(struct snapshot_walk *walk, struct str location);
+/* The next snapshot that has this list or manifest reads it again. A hook may call it. */
+void snapshot_walk_forget(struct snapshot_walk *walk, struct str location);
 /* Forgets all files, also those that wait. The walk may be used again. */
 void snapshot_walk_deinit(struct snapshot_walk *walk);
 

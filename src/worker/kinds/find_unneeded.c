@@ -8,7 +8,8 @@
  *     first name is sent, and a leaving manifest is read to its end before its first name is.
  * No doubt: Any doubt fails the task. The leader then does the work itself, and tells the user why.
  * Sources exist: A missing source is a failure. Else a worker that sees another storage than the
- *     leader would report that nothing is to be deleted.
+ *     leader would report that nothing is to be deleted. Only those of other expired snapshots may
+ *     be gone.
  *
  * Memory is bounded as on the leader: by slices for orphans, and by candidates for data files
  * (orphan_files.c and purge_files.c in server/background/removal).
@@ -83,6 +84,7 @@ static status add_source(struct search *search, const struct json *json)
         return FAIL(search->diag, INVALID, "this worker does not know the form of a source");
     (void)json_as_u64(json_get(json, "total-data-files"), &file.total_data_files);
     (void)json_as_u64(json_get(json, "total-delete-files"), &file.total_delete_files);
+    file.is_expired = json_bool_or(json, "expired", false);
     file.list_bytes = json_u64_or(json, "list-bytes", 0);
     file.manifests = json_u64_or(json, "manifests", 0);
     struct sources *sources = is_needed ? &search->needed : &search->leaving;

@@ -4060,6 +4060,7 @@ components:
         location: {"type": "string"}
         "type": {"type": "string", "x-extensible-enum": ["manifest-list", "manifest"], "description": "Known values are manifest-list, manifest."}
         needed: {"type": "boolean"}
+        expired: {"type": "boolean", "description": "Only expired snapshots need it, so an engine may have deleted it or its manifests."}
         total-data-files: {"type": "integer", "format": "int64"}
         total-delete-files: {"type": "integer", "format": "int64"}
         list-bytes: {"type": "integer", "format": "int64", "description": "They are the size of the manifest list and its number of entries at its commit."}

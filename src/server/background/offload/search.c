@@ -222,6 +222,8 @@ static status write_sources(struct question *self, uint64_t from, struct diag *d
         jw_put_str(&w, "location", file->location);
         jw_put_cstr(&w, "type", file->kind == CATALOG_FILE_MANIFEST ? "manifest" : "manifest-list");
         jw_put_bool(&w, "needed", search->sources[i].is_needed);
+        if (file->is_expired)
+            jw_put_bool(&w, "expired", true);
         jw_put_u64(&w, "total-data-files", file->total_data_files);
         jw_put_u64(&w, "total-delete-files", file->total_delete_files);
         if (file->list_bytes > 0) {

@@ -63,7 +63,7 @@ static status add_source(struct plan *plan, struct catalog_file file, bool is_ne
 }
 
 static status add_sources(struct plan *plan, struct kv_reader *view,
-                          const struct catalog_drop_job *object, bool is_needed, bool is_weighed)
+                          const struct catalog_drop_job *object, bool is_needed, bool is_expired)
 {
     struct offloaded_search *offloaded = plan->offloaded;
     struct catalog_files *files = NULL;
@@ -74,11 +74,12 @@ static status add_sources(struct plan *plan, struct kv_reader *view,
     for (bool found = true; is_ok(result) && found;) {
         struct catalog_file file;
         result = catalog_files_next(files, &plan->diag, &file, &found);
+        file.is_expired = is_expired;
         if (is_ok(result) && found)
             result = add_source(plan, file, is_needed);
     }
     catalog_files_close(files);
-    if (is_weighed && offloaded->search.source_count > before && plan->newest_count < NEWEST_MAX)
+    if (!is_expired && offloaded->search.source_count > before && plan->newest_count < NEWEST_MAX)
         plan->newest[plan->newest_count++] = offloaded->search.source_count - 1;
     return result;
 }
@@ -91,7 +92,7 @@ static status collect(struct plan *plan, struct catalog_context *context)
     size_t count = 0;
     bool is_expired = false;
     TRY(catalog_files_owner(context, offloaded->job, &own, &is_expired));
-    TRY(add_sources(plan, context->view, offloaded->job, is_for_orphans(offloaded), true));
+    TRY(add_sources(plan, context->view, offloaded->job, is_for_orphans(offloaded), false));
     TRY(catalog_overlapping_tables(context->view, context->arena, offloaded->job, context->diag,
                                    &others, &count));
     bool has_table = !is_expired;
@@ -99,7 +100,7 @@ static status collect(struct plan *plan, struct catalog_context *context)
     plan->is_one_table = true;
     for (size_t i = 0; i < count; i++) {
         TRY(catalog_files_owner(context, &others[i], &uuid, &is_expired));
-        TRY(add_sources(plan, context->view, &others[i], true, !is_expired));
+        TRY(add_sources(plan, context->view, &others[i], true, is_expired));
         bool is_own = str_eq(uuid, own) && (is_expired || !has_table);
         plan->is_one_table &= is_own;
         if (is_own && !is_expired) {

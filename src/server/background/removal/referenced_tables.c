@@ -24,6 +24,11 @@ static status read_names(struct kv_reader *view, const struct catalog_drop_job *
     bool found = true;
     size_t count = 0;
     status result = OK;
+    struct catalog_holding holding = {.is_expired = false};
+    if (which == CATALOG_FILES_CONTENT && object->kind == CATALOG_OBJECT_TABLE)
+        TRY(catalog_holding_get(
+            &(struct catalog_context){.view = view, .arena = arena, .diag = diag},
+            object->warehouse, object->object_id, &holding));
     TRY(catalog_files_open(view, arena, object, which, diag, &files));
     for (uint64_t at = 0; count < max; at++) {
         TRY_OUT(result, catalog_files_next(files, diag, &file, &found));
@@ -32,6 +37,7 @@ static status read_names(struct kv_reader *view, const struct catalog_drop_job *
         if (at < position)
             continue;
         names[count] = file;
+        names[count].is_expired = holding.is_expired;
         names[count].location = arena_copy(arena, file.location);
         if (names[count].location.data == NULL)
             TRY_OUT(result, FAIL(diag, NOMEM, "could not list the files of a table"));
