@@ -94,13 +94,13 @@ struct erased_entry erased_entry_of(struct str mark, uint64_t id)
     return (struct erased_entry){.ranges = STR("")};
 }
 
-uint64_t erased_later(struct str mark, struct str other)
+uint64_t erased_later(struct str newer, struct str older)
 {
     uint64_t newest = 0;
     struct erased_entry entry;
-    while (erased_next(&other, &entry))
+    while (erased_next(&older, &entry))
         newest = u64_max(newest, entry.id);
-    while (erased_next(&mark, &entry))
+    while (erased_next(&newer, &entry))
         if (entry.id > newest && entry.ranges.size > 0)
             return entry.id;
     return 0;

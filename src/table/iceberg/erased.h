@@ -40,8 +40,9 @@ bool erased_next(struct str *in_mark, struct erased_entry *out);
 void erased_write(const struct erased_entry *entry, struct buf *mark);
 /* The entry of an erasure. Its id is 0 if the mark has none. */
 struct erased_entry erased_entry_of(struct str mark, uint64_t id);
-/* An erasure that has removed rows by `mark`, and is later than all in `other`; 0: none. */
-uint64_t erased_later(struct str mark, struct str other);
+/* An erasure that has removed rows by the mark `newer`, and is later than all in `older`; 0:
+ * none. */
+uint64_t erased_later(struct str newer, struct str older);
 /* The first erasure that names the position; 0: none. */
 uint64_t erased_by(struct str mark, uint64_t position);
 

@@ -192,8 +192,8 @@ static status write_unreached(struct catalog_context *context, const struct eras
 {
     static const char *const always[] = {
         "Old versions of objects, if the bucket keeps versions or is replicated.",
-        "Tables and files that an engine has derived from these tables, and the topics and "
-        "databases that feed them.",
+        ("Tables and files that an engine has derived from these tables, and the topics and "
+         "databases that feed them."),
         "A standby, until it has followed. Run `tarn erase status` there."};
     struct buf limits = rows__buf(context);
     const struct json *notes = NULL;
