@@ -12,6 +12,7 @@ from broker import Broker
 from lake import refused
 from planted import (MARKER, PERSON, WHERE, by_name, erase, fresh, holders, ids_of, people, planted,
                      sql, status, until_complete)
+from pyiceberg.types import StringType
 from waiting import until
 from world import World
 
@@ -219,6 +220,15 @@ def test_tables_that_have_had_the_name():
     assert by_name(report).keys() == {"t", "left"}
     assert any("b.alive has had a name" in each for each in report["not-reached"])
     assert holders(lake) and all("/alive-" in each for each in holders(lake))
+
+
+def test_a_move_from_before_the_column_keeps_its_old_table():
+    lake = fresh()
+    planted(lake)
+    lake.admin.tarn("table", "move", "ns.t", "ns.new")
+    lake.table("new").update_schema().add_column("phone", StringType()).commit()
+    assert by_name(erase(lake, "ns.new", "--dry-run", where="phone = '1'")).keys() == {"new"}
+    assert by_name(erase(lake, "ns.new", "--dry-run")).keys() == {"new", "t"}
 
 
 def test_a_copy_that_has_moved_is_named():

@@ -404,6 +404,34 @@ static status take_rejected(struct finding *self)
     return OK;
 }
 
+static bool has_id_up_to(const struct json *schema, int64_t last)
+{
+    const struct json *each = NULL;
+    for (struct json_iter iter = json_iter(json_get(schema, "fields"));
+         json_next(&iter, NULL, &each);)
+        if (json_i64_or(each, "id", 0) <= last)
+            return true;
+    for (struct json_iter iter = json_iter(json_get(schema, "dropped"));
+         json_next(&iter, NULL, &each);)
+        if (has_id_up_to(each, last))
+            return true;
+    return false;
+}
+
+/* A dropped table is purged without a search, so it stays if it is older than all the columns. */
+static status may_have_rows(struct finding *self, const struct table_seen *table, struct str fields,
+                            bool *out)
+{
+    struct catalog_context one = in_arena(self, &self->one);
+    const struct json *schema = NULL;
+    struct table_header header;
+    TRY(rows__parse(&one, fields, &schema));
+    TRY(table__header_get(one.view, one.arena, table->place.warehouse, table->place.table, one.diag,
+                          &header));
+    *out = !table->is_dropped || has_id_up_to(schema, header.last_column_id);
+    return OK;
+}
+
 /* A copy has the field ids of its source, and may have copies itself. */
 static status take_copies(struct finding *self)
 {
@@ -415,7 +443,12 @@ static status take_copies(struct finding *self)
             if (index == NULL)
                 continue;
             const struct erasure_item *source = item_at(self, *index);
+            bool may = true;
             arena_reset(&self->one);
+            if (source->role != ERASURE_OF_REJECTED)
+                TRY(may_have_rows(self, &copy->table, source->fields, &may));
+            if (!may)
+                continue;
             TRY(take(self, &copy->table,
                      source->role == ERASURE_OF_REJECTED ? ERASURE_OF_REJECTED : ERASURE_OF_COPY,
                      source->fields));
